@@ -31,7 +31,8 @@ import {
   visitsMax,
 } from "../../ring/message.ts";
 import { packBytesMax } from "../../ring/pack.ts";
-import { claimsToldMax, writesMax } from "../../ring/replication/writes.ts";
+import { claimsToldMax } from "../../ring/replication/received_writes.ts";
+import { writesMax } from "../../ring/replication/writes.ts";
 import type { ClientAnswer, ClientRequest, ErrorAnswer } from "../../ring/request.ts";
 import { listBytesMax, listedFilesMax, readReaders } from "../change_list.ts";
 import {

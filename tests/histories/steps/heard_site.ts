@@ -4,7 +4,7 @@
  */
 import { Buffer } from "node:buffer";
 import { RingError } from "../../../lib/client/ring_error.ts";
-import { settleMsMax } from "../../../lib/ring/replication/writes.ts";
+import { settleMsMax } from "../../../lib/ring/replication/received_writes.ts";
 import { withQuestions } from "../../server/questions.ts";
 import { hurry, passTime } from "../clock.ts";
 import type { HttpAnswer } from "../http_connection.ts";

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { type FileRecord, hasLargeBody } from "../../../lib/ring/file_record.ts";
-import { settleMsMax } from "../../../lib/ring/replication/writes.ts";
+import { settleMsMax } from "../../../lib/ring/replication/received_writes.ts";
 import { writeTimeoutMs } from "../../../lib/ring/replication/writes.ts";
 import { envelope, last, returning, type Server } from "../harness.ts";
 import { known, page } from "./repair_harness.ts";

@@ -114,19 +114,19 @@ export const circleMutants: readonly Mutant[] = [
   },
   {
     name: "a server whose list differs from the creator's does not add the list to its REPORT",
-    file: "lib/ring/replication/writes.ts",
+    file: "lib/ring/replication/received_writes.ts",
     find: "...(command.list !== membership.digest && { members: membership.all }),",
     replace: "",
   },
   {
     name: "a server whose list differs from the creator's does not add the list to the envelope",
-    file: "lib/ring/replication/writes.ts",
+    file: "lib/ring/replication/received_writes.ts",
     find: "const hasOtherList = isReported && command.list !== membership.digest;",
     replace: "const hasOtherList = false;",
   },
   {
     name: "a server whose list differs from the creator's does not report in the envelope",
-    file: "lib/ring/replication/writes.ts",
+    file: "lib/ring/replication/received_writes.ts",
     find: 'isReported ? status : "passed"',
     replace: 'isReported && command.list === membership.digest ? status : "passed"',
   },

@@ -109,13 +109,13 @@ export const fileMutants: readonly Mutant[] = [
   },
   {
     name: "a server that missed a write stays alive",
-    file: "lib/ring/replication/writes.ts",
+    file: "lib/ring/replication/received_writes.ts",
     find: "repair.noteUnstored({ ...failure, holders, settledAt: this.#settledAt(circle, command) });",
     replace: "",
   },
   {
     name: "a server that missed a write catches up before the write is settled",
-    file: "lib/ring/replication/writes.ts",
+    file: "lib/ring/replication/received_writes.ts",
     find: ", settledAt: this.#settledAt(circle, command) });",
     replace: "});",
   },
@@ -127,13 +127,13 @@ export const fileMutants: readonly Mutant[] = [
   },
   {
     name: "a DELETE leaves no tombstone",
-    file: "lib/ring/replication/writes.ts",
-    find: "        return this.#observeNewest(item, answer, () => this.begin(tombstone, then));",
+    file: "lib/ring/replication/client_writes.ts",
+    find: "        return this.#observeNewest(item, answer, () => this.#parts.writes.begin(tombstone, then));",
     replace: "        return answer(200, { copies: 1 });",
   },
   {
     name: "a write is reported before it is stored",
-    file: "lib/ring/replication/writes.ts",
+    file: "lib/ring/replication/received_writes.ts",
     find: "    let open = writes.length;\n",
     replace: "    let open = writes.length;\n" +
       '    this.#report(circle, command, { ...received, status: "stored" });\n',
@@ -152,7 +152,7 @@ export const fileMutants: readonly Mutant[] = [
   },
   {
     name: "a server that has stored one of several writes reports all as stored",
-    file: "lib/ring/replication/writes.ts",
+    file: "lib/ring/replication/received_writes.ts",
     find: "isCutOff ? [] : result.firstFiles });\n        }",
     replace: "isCutOff ? [] : result.firstFiles });\n        } else failures.length = 0;",
   },
@@ -393,7 +393,7 @@ export const fileMutants: readonly Mutant[] = [
   },
   {
     name: "the author of another server's write is lost",
-    file: "lib/ring/replication/writes.ts",
+    file: "lib/ring/replication/received_writes.ts",
     find: "localStore.store({ record, body, sources, upload, kind, isSpare, onMoving }",
     replace:
       "const { more: _, ...rest } = record;\n      localStore.store({ record: rest, body, sources, upload, kind, isSpare, onMoving }",
