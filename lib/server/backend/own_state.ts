@@ -113,7 +113,7 @@ export class OwnState implements ServerState, Serving {
   }
 
   get unstoredWrites(): number {
-    return this.#driver.unstoredWrites;
+    return this.#driver.space.unstoredWrites;
   }
 
   get allServersKeepFacts(): boolean {
