@@ -1,6 +1,5 @@
 /** Reads and empties the bin, page by page. */
-import type { DeletedAnswer, DeletedRequest, EmptyAnswer, EmptyRequest } from "../ring/bin_request.ts";
-import type { ClientAnswer } from "../ring/request.ts";
+import type { ClientAnswer, DeletedAnswer, DeletedRequest, EmptyAnswer, EmptyRequest } from "../protocol/requests.ts";
 import { refusal } from "./answer.ts";
 import type { Pipeline } from "./pipeline.ts";
 

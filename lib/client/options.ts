@@ -1,10 +1,6 @@
 /** The options and results of the methods of `RingClient`. */
 import type { Hash } from "node:crypto";
 import type { PreviewFacts } from "../protocol/change_list.ts";
-import type { Credentials } from "../protocol/wire/credentials.ts";
-import type { Secret } from "../protocol/wire/secret.ts";
-import type { Route } from "../protocol/wire/stall.ts";
-import type { Address } from "../ring/address.ts";
 import type {
   FileAnswer,
   InCommand,
@@ -15,7 +11,11 @@ import type {
   Replaceable,
   Series,
   UnreachedServer,
-} from "../ring/request.ts";
+} from "../protocol/requests.ts";
+import type { Credentials } from "../protocol/wire/credentials.ts";
+import type { Secret } from "../protocol/wire/secret.ts";
+import type { Route } from "../protocol/wire/stall.ts";
+import type { Address } from "../ring/address.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { RateLimit } from "./rate_limit.ts";
 

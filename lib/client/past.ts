@@ -1,8 +1,8 @@
 /** Reads the past of a ring, page by page: its log, the versions of a file, and the plans that bring them back. */
 import { commandTime } from "../protocol/records/command_id.ts";
+import type { ClientAnswer, ClientRequest, LoggedCommand, PlanAnswer, PlannedStep } from "../protocol/requests.ts";
 import { logNamesMax } from "../protocol/wire/history_messages.ts";
 import { type FileRecord, tombstoneOf } from "../ring/file_record.ts";
-import type { ClientAnswer, ClientRequest, LoggedCommand, PlanAnswer, PlannedStep } from "../ring/request.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import { refusal } from "./answer.ts";
 import { assertFewEnough } from "./files_limit.ts";

@@ -10,12 +10,12 @@
  * its own message.
  */
 import { createHash } from "node:crypto";
+import type { ClientAnswer, ClientRequest } from "../protocol/requests.ts";
 import { logClient } from "../runtime/client_log.ts";
 import { ConnectionError, type FrameConnection } from "../protocol/wire/connection.ts";
 import { decodeAnswer, decodeIncoming, encodeRequest } from "../protocol/wire/messages.ts";
 import { ProtocolError } from "../protocol/wire/protocol_error.ts";
 import type { Address } from "../ring/address.ts";
-import type { ClientAnswer, ClientRequest } from "../ring/request.ts";
 import { describe } from "./answer.ts";
 import { answerMsMax, isSlow } from "./limit.ts";
 import { reasonOf } from "./reason.ts";

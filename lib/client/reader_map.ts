@@ -1,5 +1,5 @@
 /** Collects what a server says about the readers of files, from the pages of lists. */
-import type { ListAnswer, ReachingKey, Visitors } from "../ring/request.ts";
+import type { ListAnswer, ReachingKey, Visitors } from "../protocol/requests.ts";
 
 /** The readers of some files at one time. All names are normalised. */
 export class ReaderMap {

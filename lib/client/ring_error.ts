@@ -1,5 +1,5 @@
 /** The errors of the client library. */
-import type { RefusedFile } from "../ring/request.ts";
+import type { RefusedFile } from "../protocol/requests.ts";
 
 /** The kinds of errors that a caller can distinguish. */
 export type RingErrorKind =

@@ -5,8 +5,8 @@
  * the server's status every second over another connection (a heartbeat). If the server does not answer, the
  * verification fails.
  */
+import type { StatusAnswer } from "../protocol/requests.ts";
 import { isLive, type Member } from "../ring/membership/member.ts";
-import type { StatusAnswer } from "../ring/request.ts";
 import type { Verified } from "./answer.ts";
 import { type ConnectOptions, RingClient } from "./client.ts";
 import { RingError } from "./ring_error.ts";

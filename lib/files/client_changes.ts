@@ -5,11 +5,11 @@
  * each client has replaced and deleted.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
+import type { FileAnswer, ListedFile, UnreachedServer } from "../protocol/requests.ts";
 import { BoundedMap } from "../runtime/bounded_map.ts";
 import { commandId } from "../protocol/records/command_id.ts";
 import { isOwnFile } from "../protocol/records/name.ts";
 import { type Origin } from "../protocol/records/origin.ts";
-import type { FileAnswer, ListedFile, UnreachedServer } from "../ring/request.ts";
 
 /** How long changes are collected before they are logged together, in milliseconds. */
 export const gatherMs = 5000;

@@ -3,8 +3,8 @@
  *
  * {@linkcode lookHere} decides whether this server can answer from its own disk, or has to ask the other servers.
  */
+import type { FileAnswer } from "../protocol/requests.ts";
 import type { FileRecord } from "../ring/file_record.ts";
-import type { FileAnswer } from "../ring/request.ts";
 import type { FileRequest } from "../ring/step.ts";
 import type { BodyReader } from "../storage/store.ts";
 import type { Files, NameOptions } from "./backend.ts";

@@ -1,5 +1,5 @@
 /** The loop "read, change, write if unchanged": no client overwrites what another one has written meanwhile. */
-import type { FileAnswer } from "../ring/request.ts";
+import type { FileAnswer } from "../protocol/requests.ts";
 import type { FileRequest } from "../ring/step.ts";
 import type { Files, NameOptions } from "./backend.ts";
 

@@ -6,7 +6,7 @@ import { placeOf } from "../protocol/own_files/own_files.ts";
 import { factOf } from "../protocol/records/facts.ts";
 import { foldersAbove, isWithin } from "../protocol/records/name.ts";
 import { depthOf } from "../protocol/records/removal.ts";
-import type { ListedFile } from "../ring/request.ts";
+import type { ListedFile } from "../protocol/requests.ts";
 
 /** How many new names of one content are tried. */
 const candidatesMax = 16;

@@ -23,7 +23,6 @@
 import { addressLengthMax } from "../ring/address.ts";
 import { type FileRecord, nameBytesMax } from "../ring/file_record.ts";
 import type { DueView } from "../ring/repair/due_records.ts";
-import type { ListedFile, PlannedStep, Readers, Replaceable } from "../ring/request.ts";
 import { BoundedMap } from "../runtime/bounded_map.ts";
 import {
   emptyOr,
@@ -43,6 +42,7 @@ import {
 import { encodeMore, factsBytesMax, withFacts } from "./records/facts.ts";
 import { isLongerThan } from "./records/name.ts";
 import { factsWithoutOrigin, originOf } from "./records/origin.ts";
+import type { PlannedStep, Replaceable } from "./requests.ts";
 import { ProtocolError } from "./wire/protocol_error.ts";
 import { SharedTexts } from "./wire/shared_texts.ts";
 
@@ -76,25 +76,37 @@ export const listBytesMax = 64 * 1024 * 1024;
 /** The most users with a password for one file: as many as fit into a `_headers`. */
 const usersMax = 300_000;
 
-/** Decodes the readers of a content. */
-export const readReaders = objectOf(
-  { place: textUpTo(nameBytesMax + 1) },
-  { users: listOf(readDigest, usersMax), isPrivate: readTrue, sameUsers: readTrue },
-);
+/** The readers of a content, besides clients with the ring's secret or with a key for its place. */
+export type Readers = ReturnType<typeof readReaders>;
+export const readReaders = objectOf({
+  /** The protected file itself, or its protected folder, with a slash at the end; empty for all files. */
+  place: textUpTo(nameBytesMax + 1),
+}, {
+  /** The SHA-256 of each `name:password` that opens it. If absent, any password of its place does. */
+  users: listOf(readDigest, usersMax),
+  /** The place is private: it stays closed when its passwords are removed. */
+  isPrivate: readTrue,
+  /** Only in the text of a list, in place of `users`. */
+  sameUsers: readTrue,
+});
 
-const readLine = objectOf(
-  { name: readName },
-  {
-    replaces: emptyOr(readStamp),
-    sha256: readDigest,
-    size: readCount,
-    contentType: readContentType,
-    modified: readDate,
-    more: readFacts,
-    moved: readTrue,
-    readers: readReaders,
-  },
-);
+/** A line in the list of a change: a file to put, or to delete if it has no `sha256`. */
+export type ListedFile = ReturnType<typeof readLine>;
+const readLine = objectOf({ name: readName }, {
+  /** Absent if any file of this name may be replaced. */
+  replaces: emptyOr(readStamp),
+  sha256: readDigest,
+  size: readCount,
+  contentType: readContentType,
+  /** When the file was last modified, in milliseconds since 1970. */
+  modified: readDate,
+  /** Facts for the field `more` of the record, without who has written the file. */
+  more: readFacts,
+  /** The file is moved: another line puts its content under a new name. The file must still exist. */
+  moved: readTrue,
+  /** The readers that the content has in a preview, a backup or a local folder. The file gets no others. */
+  readers: readReaders,
+});
 
 function readFacts(value: unknown, at: string): string {
   // Measures the facts as they are encoded in the record: `1e20` becomes `100000000000000000000`.

@@ -1,10 +1,11 @@
 /**
  * Readers check values of parsed JSON: each returns a typed value or throws.
  *
- * Small readers are combined into larger ones. So the code that describes a message also validates it:
+ * Small readers are combined into larger ones. So one declaration describes a message, validates it, and gives its type:
  *
  * ```ts
  * const readVisit = objectOf({ id: readId, deed: oneOf(deliveryStatuses) });
+ * type Visit = ReturnType<typeof readVisit>;
  * ```
  *
  * The result has only the known fields. So unknown ones, such as `__proto__`, are dropped, and later releases can add
@@ -41,11 +42,20 @@ export const labelLengthMax = 128;
  */
 export type Reader<T> = (value: unknown, at: string) => T;
 
-type Shape = Readonly<Record<string, Reader<unknown>>>;
+/** The readers of the fields of an object. */
+export type Shape = Readonly<Record<string, Reader<unknown>>>;
 type Fields<S extends Shape> = { readonly [K in keyof S]: ReturnType<S[K]> };
 
 /** The type that the readers of an object's fields produce. */
-export type ObjectOf<R extends Shape, O extends Shape> = Fields<R> & Partial<Fields<O>>;
+export type ObjectOf<R extends Shape, O extends Shape = Record<never, never>> = Fields<R> & Partial<Fields<O>>;
+
+/** A reader for every field of a type that is declared in the core. An optional field must not lack one either. */
+export type ReadersOf<T> = { readonly [K in keyof T]-?: Reader<T[K]> };
+
+/** One message of a table that has a reader for each `type`; without a `Type`, any of them. */
+export type Message<Table extends Shape, Type extends keyof Table = keyof Table> = Type extends unknown
+  ? { readonly type: Type } & ReturnType<Table[Type]>
+  : never;
 
 /** Reads an object, with one reader for each field. The `optional` fields may be absent. */
 export function objectOf<R extends Shape, O extends Shape = Record<never, never>>(

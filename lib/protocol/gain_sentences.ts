@@ -1,8 +1,8 @@
 /** The sentences about the links and keys that gain files. Commands, mirrors and the page show them. */
-import type { Gain } from "../ring/judge_request.ts";
 import { countText, numberText } from "../runtime/counts.ts";
 import { groupBy } from "../runtime/group_by.ts";
 import { namesText, quoteText } from "./records/name.ts";
+import type { Gain } from "./requests.ts";
 
 /** One sentence for all that gain the same files, without a full stop. Adds up the gains of several verdicts. */
 export function describeGains(gains: readonly Gain[] = [], { isDone = false } = {}): readonly string[] {

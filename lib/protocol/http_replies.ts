@@ -2,14 +2,21 @@
  * The JSON that the server sends to its page (`lib/web/ROUTES.md`). Both sides use these types, and the page checks
  * nothing: the same program has sent it. A time is a number of milliseconds since 1970, or a text as in ISO 8601.
  */
-import type { DeletedFile } from "../ring/bin_request.ts";
 import type { FileRecord } from "../ring/file_record.ts";
-import type { Health } from "../ring/health_answer.ts";
-import type { AccessList, Forgotten, Gain, ListedMember, LoggedCommand, StatusAnswer } from "../ring/request.ts";
 import type { AccessKey } from "./own_files/access_key.ts";
 import type { MirrorList } from "./own_files/mirror_list.ts";
 import type { Cover, DatePage } from "./photo_facts.ts";
 import type { Origin } from "./records/origin.ts";
+import type {
+  AccessList,
+  DeletedFile,
+  Forgotten,
+  Gain,
+  Health,
+  ListedMember,
+  LoggedCommand,
+  StatusAnswer,
+} from "./requests.ts";
 
 /** JSON leaves out a field that is `undefined`. */
 type Maybe<Fields> = { [Name in keyof Fields]?: Fields[Name] | undefined };

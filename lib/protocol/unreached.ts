@@ -1,8 +1,8 @@
 /** The servers that have not stored a revocation (`lib/server/access/revocations.ts`): in an answer, and for people. */
 import { localAddressOf } from "../ring/address.ts";
 import { membersMax } from "../ring/membership/member.ts";
-import type { UnreachedServer } from "../ring/request.ts";
 import { listOf, objectOf, readAddress, type Reader, readLabel, readTrue } from "./field.ts";
+import type { UnreachedServer } from "./requests.ts";
 
 /** Reads the field `unreached` of an answer. */
 export const readUnreached: Reader<readonly UnreachedServer[]> = listOf(

@@ -3,10 +3,9 @@
  * each ability in its STATUS. Decide by that field, never by the number of a release: the numbers are only for
  * sentences.
  *
- * A new ability needs a row here, its field in `status_answer.ts`, and a reader in `lib/protocol/wire/messages.ts`.
+ * A new ability needs a row here, and its field in `lib/protocol/wire/status_messages.ts`.
  * `tests/e2e/older_releases/abilities_test.ts` compares the table with the released programs.
  */
-import type { StatusAnswer } from "./status_answer.ts";
 
 /** The releases, the oldest first. Those before 0.9.0 all call themselves 0.1.0, so they go by their commits. */
 const unnumbered = ["298c1a54", "10f43019", "1cb40d3e", "acb5577a", "b001c4b7", "a824f753"] as const;
@@ -54,7 +53,7 @@ export const abilities = {
   namesGains: { since: "1.1.0", absence: "does not say which links gain files", isConstant: true },
   listsAccess: { since: "1.1.0", absence: "does not note who uses the secret", isConstant: true },
   expectsBackups: { since: "1.1.0", absence: "learns of a backup only when it runs", isConstant: true },
-} as const satisfies { readonly [Name in keyof StatusAnswer | "keepsDeleted"]?: Row };
+} as const satisfies Record<string, Row>;
 
 /** The name of a row of {@linkcode abilities}. */
 export type Ability = keyof typeof abilities;

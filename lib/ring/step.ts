@@ -6,12 +6,12 @@
  * the next effect is performed, a `write` before it is answered.
  */
 import type { Address } from "./address.ts";
+import type { CollectAnswer, FileAnswer, Replaceable } from "./answer.ts";
 import type { FileRecord } from "./file_record.ts";
 import type { Member, MemberId } from "./membership/member.ts";
 import type { MemberMessage, Within } from "./message.ts";
 import type { SavedCompleteness } from "./repair/completeness.ts";
 import type { SavedDue } from "./repair/due_records.ts";
-import type { CollectAnswer, FileAnswer, Replaceable } from "./request.ts";
 import type { Stamp } from "./stamp.ts";
 
 /** The time of a step. */

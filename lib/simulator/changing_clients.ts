@@ -5,9 +5,9 @@
  * moment, sometimes only one file.
  */
 import { encodeList } from "../protocol/change_list.ts";
+import type { FileAnswer, ListedFile } from "../protocol/requests.ts";
 import { changeName, packType, stagingFolder } from "../ring/file_record.ts";
 import { encodePack, type PackedFile } from "../ring/pack.ts";
-import type { FileAnswer, ListedFile } from "../ring/request.ts";
 import type { FileRequest } from "../ring/step.ts";
 import { askAny, type Asker } from "./conditional_clients.ts";
 import { sha256 } from "./disk.ts";

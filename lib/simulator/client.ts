@@ -3,8 +3,8 @@
  *
  * It gives up after a timeout. An undisturbed server has to answer before that.
  */
+import type { FileAnswer } from "../protocol/requests.ts";
 import { emptySha256, hasLargeBody, inlineBytesMax, purgedFolder } from "../ring/file_record.ts";
-import type { FileAnswer } from "../ring/request.ts";
 import { writeMovingMsMax } from "../ring/replication/writes.ts";
 import type { FileRequest } from "../ring/step.ts";
 import { sha256 } from "./disk.ts";

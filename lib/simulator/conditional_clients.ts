@@ -10,9 +10,8 @@
  * folder, and then deletes it in the first one. If there are two files, an earlier move was interrupted: the
  * locker deletes the older one.
  */
+import type { FileAnswer, Replaceable } from "../protocol/requests.ts";
 import type { FileRecord } from "../ring/file_record.ts";
-import type { FileAnswer } from "../ring/request.ts";
-import type { Replaceable } from "../ring/request.ts";
 import type { FileRequest } from "../ring/step.ts";
 import { sha256 } from "./disk.ts";
 import type { Random } from "./random.ts";

@@ -4,8 +4,8 @@
  * asking it (`checks/heard_records.ts`).
  */
 import { encodeList } from "../protocol/change_list.ts";
+import type { ListedFile } from "../protocol/requests.ts";
 import { changeName, stagingFolder } from "../ring/file_record.ts";
-import type { ListedFile } from "../ring/request.ts";
 import type { FileRequest } from "../ring/step.ts";
 import { isStaged } from "../storage/versions/version_rules.ts";
 import { fileOf } from "./changing_clients.ts";

@@ -7,6 +7,7 @@
  * little CPU time it handles some of them at a time, and the requests of clients may overtake other inputs, as they
  * come on other connections.
  */
+import type { FileAnswer } from "../protocol/requests.ts";
 import type { Address } from "../ring/address.ts";
 import { changeName, type FileRecord, hasLargeBody, stagingFolder } from "../ring/file_record.ts";
 import { type EffectOf, type Host, perform, type ResultOf } from "../ring/effects.ts";
@@ -15,7 +16,6 @@ import type { MemberMessage } from "../ring/message.ts";
 import type { NodeOptions } from "../ring/node.ts";
 import type { CompletenessReport } from "../ring/repair/completeness.ts";
 import type { DueView } from "../ring/repair/due_records.ts";
-import type { FileAnswer } from "../ring/request.ts";
 import type {
   Effect,
   FileRequest,

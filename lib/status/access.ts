@@ -1,5 +1,5 @@
 /** Describes the rows of the list of access in words: for `ring access`, and the page. */
-import type { AccessRow } from "../ring/computer_request.ts";
+import type { AccessRow } from "../protocol/requests.ts";
 import { formatDay } from "./units.ts";
 
 export type { AccessRow };

@@ -4,7 +4,8 @@
  * A problem that has left the health need not be solved. The owner may have dismissed it, or its server may be gone, or
  * its mirror may only be starting. So an all-clear needs evidence, and without evidence the problem stays as sent.
  */
-import type { Health, Holding, Problem, ProblemKind } from "../ring/health_answer.ts";
+import type { ProblemKind } from "../protocol/health.ts";
+import type { Health, Holding, Problem } from "../protocol/requests.ts";
 import { countText } from "../runtime/counts.ts";
 import type { State } from "./state.ts";
 

@@ -1,7 +1,8 @@
 /** The part of the health (`health.ts`) that is about mirrors and backups. */
+import { lostNamesMax } from "../protocol/health.ts";
 import { isExpected, type ListedBackup, troubleOf } from "../protocol/own_files/backup_states.ts";
 import type { ListedMirror, MirrorList } from "../protocol/own_files/mirror_list.ts";
-import { type AllClear, lostNamesMax } from "../ring/health_answer.ts";
+import type { AllClear } from "../protocol/requests.ts";
 import { type Found, hashOf, type Identity, isAccepted, keyOf, keysOf } from "./found_problem.ts";
 import { nameMirror } from "./mirrors.ts";
 import * as words from "./problem_words.ts";

@@ -1,7 +1,7 @@
 /** A problem as it is found, and its two identifiers: the key stays while it lasts, and the ID changes with its mark. */
 import { createHash } from "node:crypto";
-import type { FolderCount, Problem, ProblemKind } from "../ring/health_answer.ts";
-import type { ListedMember } from "../ring/status_answer.ts";
+import type { ProblemKind } from "../protocol/health.ts";
+import type { FolderCount, ListedMember, Problem } from "../protocol/requests.ts";
 import type { Words } from "./problem_words.ts";
 
 /** A problem before it has its key, its date and its ID. */

@@ -8,20 +8,19 @@
  *
  * This file and `*_problems.ts` decide which problems there are. `problem_words.ts` has most of their sentences.
  */
+import { lostNamesMax, problemKinds, problemsMax } from "../protocol/health.ts";
 import type { MirrorList } from "../protocol/own_files/mirror_list.ts";
-import {
-  type Condition,
-  type DroppedFiles,
-  type Health,
-  type Holding,
-  lostNamesMax,
-  type MissingFlag,
-  type Problem,
-  problemKinds,
-  problemsMax,
-} from "../ring/health_answer.ts";
+import type {
+  Condition,
+  DroppedFiles,
+  Health,
+  Holding,
+  ListedMember,
+  MissingFlag,
+  Problem,
+  StatusAnswer,
+} from "../protocol/requests.ts";
 import type { MemberId } from "../ring/membership/member.ts";
-import type { ListedMember, StatusAnswer } from "../ring/status_answer.ts";
 import { findDomainProblems } from "./domain_problems.ts";
 import { type Circumstances, findAllClears, findFolderProblems, withoutDismissed } from "./folder_problems.ts";
 import { type Found, hashOf, idOf, isAccepted, keyOf } from "./found_problem.ts";

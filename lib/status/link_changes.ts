@@ -3,7 +3,7 @@
  * Commands, mirrors and the page show them.
  */
 import { foldersAbove, quoteText } from "../protocol/records/name.ts";
-import type { ReachingKey } from "../ring/request.ts";
+import type { ReachingKey } from "../protocol/requests.ts";
 
 /** The most sentences about one write, besides the one that counts the other links. */
 const sentencesMax = 5;

@@ -2,9 +2,9 @@
  * The problems of a server that lacks files of a member which is gone. Until the owner dismisses them, that server
  * refuses the lists of programs (`lib/web/partial_lists.ts`).
  */
+import type { StatusAnswer } from "../protocol/requests.ts";
 import type { Member, MemberId } from "../ring/membership/member.ts";
 import type { CompletenessReport, GoneHolder } from "../ring/repair/completeness.ts";
-import type { StatusAnswer } from "../ring/status_answer.ts";
 import { countText } from "../runtime/counts.ts";
 import { type Found, type Identity, isAccepted } from "./found_problem.ts";
 import type { SeenServer } from "./health.ts";

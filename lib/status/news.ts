@@ -4,7 +4,8 @@
  * A problem is sent once, when it has lasted for some time. So a restart sends nothing, and servers that stop one after
  * the other share a message. It ends once, too (`all_clear.ts`).
  */
-import type { Health, Problem, ProblemKind, Sent } from "../ring/health_answer.ts";
+import type { ProblemKind } from "../protocol/health.ts";
+import type { Health, Problem, Sent } from "../protocol/requests.ts";
 import { endOf } from "./all_clear.ts";
 import { stateOfProblem } from "./problems.ts";
 import type { State } from "./state.ts";

@@ -2,19 +2,11 @@
  * The sentences of each problem (`health.ts`). They state only facts that a server has reported, and promise nothing:
  * no server can know whether another one will return. They name no file and no folder, as others may read a webhook.
  */
+import { lostFilesMax, type watchedFlags } from "../protocol/health.ts";
 import type { BackupTrouble, ListedBackup } from "../protocol/own_files/backup_states.ts";
 import type { ListedMirror } from "../protocol/own_files/mirror_list.ts";
+import type { Condition, DroppedEarly, DroppedFiles, Holding, Problem, WebhookState } from "../protocol/requests.ts";
 import { localAddressOf } from "../ring/address.ts";
-import {
-  type Condition,
-  type DroppedFiles,
-  type Holding,
-  lostFilesMax,
-  type Problem,
-  type watchedFlags,
-  type WebhookState,
-} from "../ring/health_answer.ts";
-import type { DroppedEarly } from "../ring/status_answer.ts";
 import { countText } from "../runtime/counts.ts";
 import { nameMirror } from "./mirrors.ts";
 import { explainBackup, explainErrors } from "./reasons.ts";

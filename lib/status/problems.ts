@@ -1,5 +1,5 @@
 /** Prints the health of a ring (`health.ts`): for the page, a webhook, and the terminal. */
-import type { Health, Problem } from "../ring/health_answer.ts";
+import type { Health, Problem } from "../protocol/requests.ts";
 import { countText } from "../runtime/counts.ts";
 import type { Part, State } from "./state.ts";
 import { formatMoment } from "./units.ts";
@@ -59,4 +59,4 @@ function partsOf(step: string): Part[] {
 }
 
 /** The page gets these types here, as it imports nothing from the core. */
-export type { Health, Holding, Problem } from "../ring/health_answer.ts";
+export type { Health, Holding, Problem } from "../protocol/requests.ts";

@@ -1,7 +1,6 @@
 /** The problems that visitors notice: files that a server cannot send, a closed site port, and a site at which no server answers. */
+import type { Holding, ListedMember, SiteLook } from "../protocol/requests.ts";
 import { localAddressOf } from "../ring/address.ts";
-import type { Holding, SiteLook } from "../ring/health_answer.ts";
-import type { ListedMember } from "../ring/status_answer.ts";
 import { countText } from "../runtime/counts.ts";
 import { type Found, idOf } from "./found_problem.ts";
 import type { HealthFacts, SeenServer } from "./health.ts";

@@ -1,8 +1,8 @@
 /** Facts about places in the ring: their folder, their address, and whether they are in a bucket. */
 import { isPublished } from "../protocol/own_files/privacy.ts";
 import { encodeReference } from "../protocol/records/name.ts";
+import type { Privacy, SiteAddress, StatusAnswer } from "../protocol/requests.ts";
 import type { FileRecord } from "../ring/file_record.ts";
-import type { Privacy, SiteAddress, StatusAnswer } from "../ring/request.ts";
 import { bytesOfVersion } from "../storage/versions/version_rules.ts";
 
 /**

@@ -5,8 +5,8 @@
 import type { Download, RingClient } from "../client/client.ts";
 import type { Remote } from "../client/remote.ts";
 import { applyPatch, Cutter, findCopies, gapsOf, PatchError, patchFrom } from "../protocol/pieces.ts";
+import type { ByteRange, Copy, Piece } from "../protocol/requests.ts";
 import { inlineBytesMax } from "../ring/file_record.ts";
-import type { ByteRange, Copy, Piece } from "../ring/request.ts";
 import { Breaks } from "./breaks.ts";
 import { recoverPart } from "./folder/part_files.ts";
 import { openFile, type UploadSource } from "./folder/read_file.ts";

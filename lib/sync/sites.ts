@@ -1,6 +1,6 @@
 /** The sites of a ring. Each server knows only those of its own flags. */
 import type { Remote } from "../client/remote.ts";
-import type { SiteAddress } from "../ring/request.ts";
+import type { SiteAddress } from "../protocol/requests.ts";
 
 /**
  * The sites of the servers that answer; the same one may come several times. A key gets only those of the connected

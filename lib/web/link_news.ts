@@ -4,8 +4,8 @@
  */
 import { andThen } from "../files/problem.ts";
 import { handleFor, type Requester } from "../files/client_changes.ts";
+import type { UnreachedServer } from "../protocol/requests.ts";
 import { describeUnreached } from "../protocol/unreached.ts";
-import type { UnreachedServer } from "../ring/request.ts";
 import { type Reply, withFields } from "./http/reply.ts";
 
 /** The most characters in the field: proxies refuse a header of more than 4 kB. */

@@ -5,7 +5,7 @@ import { statusLines } from "../../lib/cli/members/status.ts";
 import { colourPainter, plainPainter } from "../../lib/cli/output.ts";
 import { ringLine } from "../../lib/cli/server/server.ts";
 import { printable, quoteText } from "../../lib/protocol/records/name.ts";
-import type { StatusAnswer } from "../../lib/ring/request.ts";
+import type { StatusAnswer } from "../../lib/protocol/requests.ts";
 import { countText } from "../../lib/runtime/counts.ts";
 
 const id = "a".repeat(32);

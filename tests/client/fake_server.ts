@@ -1,9 +1,9 @@
 /** A fake server, whose answers are defined by the test. */
+import type { ClientAnswer } from "../../lib/protocol/requests.ts";
 import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
 import type { JsonObject } from "../../lib/protocol/wire/frame.ts";
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import { formatAddress } from "../../lib/ring/address.ts";
-import type { ClientAnswer } from "../../lib/ring/request.ts";
 
 /** Handles one connection of the fake server. The connection is closed when the script ends. */
 export type Script = (connection: FrameConnection, conn: Deno.Conn) => Promise<void>;

@@ -2,8 +2,8 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
+import type { LoggedCommand } from "../../lib/protocol/requests.ts";
 import type { JsonObject } from "../../lib/protocol/wire/frame.ts";
-import type { LoggedCommand } from "../../lib/ring/request.ts";
 import { testWithNet } from "../support/permission.ts";
 import { answering, withServer } from "./fake_server.ts";
 import { patient, withClient } from "./scripted_client.ts";

@@ -1,9 +1,9 @@
 /** Overlapping requests on one connection of the client library. */
 import { assert, assertEquals } from "@std/assert";
 import { Pipeline } from "../../lib/client/pipeline.ts";
+import type { FileAnswer } from "../../lib/protocol/requests.ts";
 import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
-import type { FileAnswer } from "../../lib/ring/request.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
 import { memoryPair } from "../protocol/wire/memory_stream.ts";
 import { bytes, failure, fileAnswer, gather, hashOf, hasty, patient, text } from "./scripted_client.ts";

@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { areEqual, compareMembers, lacksRoom, verifyMember } from "../../lib/client/verification.ts";
+import type { ClientAnswer, StatusAnswer } from "../../lib/protocol/requests.ts";
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import type { Member } from "../../lib/ring/membership/member.ts";
-import type { ClientAnswer, StatusAnswer } from "../../lib/ring/request.ts";
 import { testWithNet } from "../support/permission.ts";
 import { answering, type Script, withServer } from "./fake_server.ts";
 

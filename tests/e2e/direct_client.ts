@@ -4,7 +4,7 @@
  */
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
-import type { FileAnswer, StatusAnswer } from "../../lib/ring/request.ts";
+import type { FileAnswer, StatusAnswer } from "../../lib/protocol/requests.ts";
 import { eventually } from "../support/eventually.ts";
 import type { ServerProcess } from "./ring_process.ts";
 

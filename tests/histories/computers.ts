@@ -5,8 +5,8 @@
 import { RingClient } from "../../lib/client/client.ts";
 import { acceptInvitation } from "../../lib/client/invitation.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
+import type { AccessRow } from "../../lib/protocol/requests.ts";
 import { parseInvitation } from "../../lib/protocol/wire/invitation.ts";
-import type { AccessRow } from "../../lib/ring/computer_request.ts";
 import type { Model } from "./model.ts";
 import type { Person } from "./people.ts";
 import type { Server } from "./servers.ts";

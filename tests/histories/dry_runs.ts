@@ -2,7 +2,7 @@
  * The rule that a dry run foretells the real command: whether it is refused, which files it opens or protects,
  * and which links gain files.
  */
-import type { Gain } from "../../lib/ring/request.ts";
+import type { Gain } from "../../lib/protocol/requests.ts";
 import { isWithin, leafOf, mountedFolder } from "./names.ts";
 import { isReaderOf } from "./people.ts";
 import type { Evidence } from "./rules.ts";

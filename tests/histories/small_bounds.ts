@@ -13,7 +13,7 @@ export type Constants = Readonly<Record<string, number | string>>;
 export const smallBounds: Readonly<Record<string, Constants>> = {
   // The wire. Some pages have half as many records.
   "ring/file_record.ts": { pageRecordsMax: 4, packedFilesMax: 3 },
-  "ring/computer_request.ts": { accessRowsMax: 2 },
+  "protocol/wire/computer_messages.ts": { accessRowsMax: 2 },
   "protocol/wire/history_messages.ts": { logCommandsMax: 3 },
   "protocol/wire/shared_texts.ts": { textsMax: 2 },
 

@@ -9,7 +9,8 @@
  *    it is worse, or if its first message may not be noted. No other alarm is sent.
  * 4. An all-clear follows an alarm, and only if its trouble is over. A server or a backup that works again gets one.
  */
-import type { Health, Problem, ProblemKind } from "../../lib/ring/health_answer.ts";
+import type { ProblemKind } from "../../lib/protocol/health.ts";
+import type { Health, Problem } from "../../lib/protocol/requests.ts";
 import { hurry, passTime } from "./clock.ts";
 import type { Message } from "./outside.ts";
 import type { Ring, Server } from "./servers.ts";

@@ -2,7 +2,7 @@
  * The truth for the model of the status (`status_model.ts`) in a history without `troubles/`: it ends each step at
  * rest.
  */
-import type { ProblemKind } from "../../lib/ring/health_answer.ts";
+import type { ProblemKind } from "../../lib/protocol/health.ts";
 import { isBackupLate } from "./backup_reports.ts";
 import type { Model } from "./model.ts";
 import { mountedFolder } from "./names.ts";

@@ -1,11 +1,11 @@
 /** Random messages of every type, from one server to another or to a client, for fast-check. */
 import { nameError } from "../../lib/protocol/records/name.ts";
 import { encodeMore } from "../../lib/protocol/records/origin.ts";
+import type { ClientAnswer } from "../../lib/protocol/requests.ts";
 import { bucketCount, bucketDigits, emptySha256, type FileRecord } from "../../lib/ring/file_record.ts";
 import { memberStatuses } from "../../lib/ring/membership/member.ts";
 import { deliveryStatuses } from "../../lib/ring/message.ts";
 import type { MemberMessage } from "../../lib/ring/message.ts";
-import type { ClientAnswer } from "../../lib/ring/request.ts";
 import fc from "../support/property.ts";
 import { anyText } from "./any_text.ts";
 

@@ -8,10 +8,10 @@ import {
   recordOfListed,
 } from "../../lib/protocol/change_list.ts";
 import { factsWithoutOrigin } from "../../lib/protocol/records/origin.ts";
+import type { ListedFile } from "../../lib/protocol/requests.ts";
 import { decodeIncoming } from "../../lib/protocol/wire/messages.ts";
 import { ProtocolError } from "../../lib/protocol/wire/protocol_error.ts";
 import { changeName } from "../../lib/ring/file_record.ts";
-import type { ListedFile } from "../../lib/ring/request.ts";
 import { bytesOf, recordOf } from "../storage/sample.ts";
 
 const change = recordOf(changeName, { body: bytesOf(1) });

@@ -1,10 +1,9 @@
 /** Valid sample messages: one for each message type, and for each variant of a type. */
+import type { ClientAnswer, ClientRequest } from "../../lib/protocol/requests.ts";
 import { bucketCount, bucketDigits, emptySha256, type FileRecord } from "../../lib/ring/file_record.ts";
 import type { Member } from "../../lib/ring/membership/member.ts";
 import type { Circle, FetchAnswer, MemberMessage } from "../../lib/ring/message.ts";
-import type { ClientAnswer } from "../../lib/ring/request.ts";
 import type { BodyMessage, FetchMessage, Survey } from "../../lib/ring/message.ts";
-import type { ClientRequest } from "../../lib/ring/request.ts";
 
 const id = (digit: string) => digit.repeat(32);
 const digest = (digit: string) => digit.repeat(64);

@@ -4,8 +4,8 @@
  * This is simpler than the simulator: a message takes 1 ms or never arrives, disks answer at once, and no server stops.
  * So a test can set up an exact situation, for example one broken link and one request.
  */
+import type { CollectAnswer, FileAnswer } from "../../lib/protocol/requests.ts";
 import type { MemberMessage } from "../../lib/ring/message.ts";
-import type { CollectAnswer, FileAnswer } from "../../lib/ring/request.ts";
 import { Node } from "../../lib/ring/node.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
 import type { Effect, FileRequest, Input, Link } from "../../lib/ring/step.ts";

@@ -7,9 +7,9 @@
  * else.
  */
 import { assert } from "@std/assert";
+import type { CollectAnswer, FileAnswer } from "../../lib/protocol/requests.ts";
 import { listDigest, type Member, type MemberId } from "../../lib/ring/membership/member.ts";
 import { type MemberMessage, messageLevel } from "../../lib/ring/message.ts";
-import type { CollectAnswer, FileAnswer } from "../../lib/ring/request.ts";
 import { Node, type NodeOptions } from "../../lib/ring/node.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
 import type { Effect, FileRequest, Input, ListCheck, Now, WriteOutcome } from "../../lib/ring/step.ts";

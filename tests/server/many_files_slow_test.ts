@@ -2,8 +2,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { moveFiles } from "../../lib/cli/files/move.ts";
 import { RingClient } from "../../lib/client/client.ts";
+import type { ListedFile } from "../../lib/protocol/requests.ts";
 import { packedFilesMax } from "../../lib/ring/file_record.ts";
-import type { ListedFile } from "../../lib/ring/request.ts";
 import { startServer } from "../../lib/server/server.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import { Owner } from "../cli/owner.ts";

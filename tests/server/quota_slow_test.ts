@@ -1,7 +1,7 @@
 /** Servers that have reached their quota. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import type { StatusAnswer } from "../../lib/protocol/requests.ts";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
-import type { StatusAnswer } from "../../lib/ring/request.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { bytesOf } from "../storage/sample.ts";
 import { eventually } from "../support/eventually.ts";

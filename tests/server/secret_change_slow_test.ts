@@ -2,10 +2,10 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
+import type { RotateRequest } from "../../lib/protocol/requests.ts";
 import { formatInvitation, parseInvitation } from "../../lib/protocol/wire/invitation.ts";
 import { redeem } from "../../lib/protocol/wire/redeem.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
-import type { RotateRequest } from "../../lib/ring/request.ts";
 import type { RunningServer } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { eventually } from "../support/eventually.ts";

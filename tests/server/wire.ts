@@ -3,13 +3,13 @@
  * point. It decodes answers, and reads every body to its end.
  */
 import { clearTimeout, setTimeout } from "node:timers";
+import type { ClientAnswer } from "../../lib/protocol/requests.ts";
 import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
 import { encodeFrame, type JsonObject } from "../../lib/protocol/wire/frame.ts";
 import { greet } from "../../lib/protocol/wire/handshake.ts";
 import { decodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import type { Secret } from "../../lib/protocol/wire/secret.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
-import type { ClientAnswer } from "../../lib/ring/request.ts";
 
 /** The largest body that a test reads, in bytes. */
 const bodyBytesMax = 64 * 1024 * 1024;

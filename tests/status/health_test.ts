@@ -1,7 +1,7 @@
 /** The health of a ring, from facts. */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { lostFilesMax, problemKinds, problemsMax } from "../../lib/protocol/health.ts";
 import { describeWell } from "../../lib/status/problems.ts";
-import { lostFilesMax, problemKinds, problemsMax } from "../../lib/ring/health_answer.ts";
 import { type Difference, healthWith } from "./seen_servers.ts";
 
 const now = Date.UTC(2026, 11, 24);

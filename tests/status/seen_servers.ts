@@ -1,10 +1,9 @@
 /** Facts for the health, without servers. */
+import type { Health, ListedMember, StatusAnswer } from "../../lib/protocol/requests.ts";
 import { type HealthFacts, healthOf, type SeenServer } from "../../lib/status/health.ts";
-import type { Health } from "../../lib/ring/health_answer.ts";
 import { isLive } from "../../lib/ring/membership/member.ts";
 import type { CompletenessReport } from "../../lib/ring/repair/completeness.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
-import type { ListedMember, StatusAnswer } from "../../lib/ring/status_answer.ts";
 
 /** The differences of a server from one that is alive, and has all 600 files. */
 export interface Difference

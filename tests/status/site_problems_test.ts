@@ -1,6 +1,6 @@
 /** The problems that visitors notice, from facts. */
 import { assertEquals } from "@std/assert";
-import type { SiteLook } from "../../lib/ring/health_answer.ts";
+import type { SiteLook } from "../../lib/protocol/requests.ts";
 import { endOf } from "../../lib/status/all_clear.ts";
 import { type Difference, healthWith } from "./seen_servers.ts";
 

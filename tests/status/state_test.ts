@@ -1,7 +1,8 @@
 /** The sentence that says the state of the ring, for each state that it can be in. */
 import { assert, assertEquals } from "@std/assert";
+import { problemKinds } from "../../lib/protocol/health.ts";
+import type { Health, Problem } from "../../lib/protocol/requests.ts";
 import { describeState } from "../../lib/status/state.ts";
-import { type Health, type Problem, problemKinds } from "../../lib/ring/health_answer.ts";
 
 type Facts = Parameters<typeof describeState>[0];
 type Server = Facts["servers"][number];

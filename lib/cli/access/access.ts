@@ -1,8 +1,8 @@
 /** `ring access`: lists everything that can get into the ring, each with the command that ends it. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { type AccessList, type AccessRow, accessRowsMax } from "../../protocol/wire/computer_messages.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
-import { type AccessList, type AccessRow, accessRowsMax } from "../../ring/computer_request.ts";
 import { describeAccess } from "../../status/access.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";

@@ -1,8 +1,8 @@
 /** `ring invite`: prints an invitation, with which a server or a client joins the ring. */
 import { makeInvitation, validMsDefault } from "../../client/invitation.ts";
+import { invitedMsMax } from "../../protocol/wire/computer_messages.ts";
 import { entranceOf } from "../../protocol/wire/entrances.ts";
 import { isLoopback } from "../../ring/address.ts";
-import { invitedMsMax } from "../../ring/computer_request.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
 import { assertNoKey } from "../connection/credential_files.ts";

@@ -4,7 +4,7 @@ import type { ReaderMap } from "../../client/reader_map.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
 import { foldersOf, isFolderName, isHeadersFile, isWithin, quotePath, quoteText } from "../../protocol/records/name.ts";
-import type { Privacy } from "../../ring/request.ts";
+import type { Privacy } from "../../protocol/requests.ts";
 import { askYesNo, mayAsk } from "../../runtime/question.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { assertClosed, planAccess } from "../../sync/access/access_plan.ts";

@@ -1,7 +1,7 @@
 /** `ring list --deleted`: lists the files that can come back (`lib/files/bin/bin.ts`). */
 import { optional } from "../../protocol/field.ts";
 import { originOf } from "../../protocol/records/origin.ts";
-import type { DeletedFile } from "../../ring/bin_request.ts";
+import type { DeletedFile } from "../../protocol/requests.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { countText } from "../../runtime/counts.ts";
 import { formatTime } from "../../sync/past_time.ts";

@@ -1,7 +1,7 @@
 /** `ring purge --deleted`: purges deleted files, and never deletes one (`lib/files/bin/empty_bin.ts`). */
 import type { EmptyOptions } from "../../client/bin.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
-import { type PurgedName, sizesOfPurged } from "../../ring/bin_request.ts";
+import { type PurgedName, sizesOfPurged } from "../../protocol/wire/bin_messages.ts";
 import { countText } from "../../runtime/counts.ts";
 import { mayAsk } from "../../runtime/question.ts";
 import { namesText, sizeText } from "../../sync/words.ts";

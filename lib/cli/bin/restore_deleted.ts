@@ -4,7 +4,7 @@ import { planUndelete } from "../../files/bin/bin_steps.ts";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { isLog } from "../../protocol/records/sqlite_files.ts";
-import type { DeletedFile } from "../../ring/bin_request.ts";
+import type { DeletedFile } from "../../protocol/requests.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import { countText } from "../../runtime/counts.ts";
 import { mayAsk } from "../../runtime/question.ts";

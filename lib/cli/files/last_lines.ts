@@ -3,9 +3,9 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import { PlanConflictError, RingError } from "../../client/ring_error.ts";
+import type { StatusAnswer } from "../../protocol/requests.ts";
 import { standInsOf } from "../../protocol/wire/stand_ins.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { StatusAnswer } from "../../ring/request.ts";
 import { countText } from "../../runtime/counts.ts";
 import { largeDeletionBytes } from "../../status/units.ts";
 import { type ReadersQuestion, reportReaders } from "../../sync/access/readers_report.ts";

@@ -16,12 +16,12 @@ import {
   parseBucketLocation,
 } from "../../protocol/own_files/mount.ts";
 import { ownNames } from "../../protocol/own_files/own_files.ts";
+import type { StoreHabits } from "../../protocol/requests.ts";
 import { reachableAddresses } from "../../protocol/wire/entrances.ts";
-import { mountsMax } from "../../protocol/wire/messages.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
+import { mountsMax } from "../../protocol/wire/status_messages.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import { isLive } from "../../ring/membership/member.ts";
-import type { StoreHabits } from "../../ring/request.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import type { Command } from "../command.ts";

@@ -6,7 +6,7 @@ import { isPage } from "../../protocol/change_order.ts";
 import { optional } from "../../protocol/field.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { isHeadersFile } from "../../protocol/records/name.ts";
-import type { StatusAnswer } from "../../ring/request.ts";
+import type { StatusAnswer } from "../../protocol/requests.ts";
 import { askReaders, foreseeLocks, ruledFolders } from "../../sync/access/readers_report.ts";
 import { reportBesidePrivate } from "../../sync/deploy/beside_private.ts";
 import { confirmExempted } from "../../sync/deploy/exempted_files.ts";

@@ -4,7 +4,7 @@
 import { ChangedError, NoRoomError } from "../../client/ring_error.ts";
 import type { PreviewFacts } from "../../protocol/change_list.ts";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
-import type { StatusAnswer, Verdict } from "../../ring/request.ts";
+import type { StatusAnswer, Verdict } from "../../protocol/requests.ts";
 import { countText } from "../../runtime/counts.ts";
 import {
   type ExcludedFile,

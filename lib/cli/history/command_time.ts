@@ -6,7 +6,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { commandTime, isCommandId } from "../../protocol/records/command_id.ts";
 import { isTyped } from "../../protocol/records/command_kind.ts";
-import type { LoggedCommand } from "../../ring/request.ts";
+import type { LoggedCommand } from "../../protocol/requests.ts";
 import { keepMsDefault } from "../../storage/versions/version_rules.ts";
 import type { PastTime } from "../flags/flag_value.ts";
 import { findCommand } from "./log.ts";

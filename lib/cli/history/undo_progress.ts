@@ -1,6 +1,6 @@
 /** The progress of a large undo. The server sends the plan page by page, and then changes all files in one request. */
 import type { RingClient } from "../../client/client.ts";
-import type { PlanAnswer } from "../../ring/request.ts";
+import type { PlanAnswer } from "../../protocol/requests.ts";
 import type { Progress, Report } from "../../sync/report.ts";
 import { findCommand } from "./log.ts";
 

@@ -1,10 +1,9 @@
 /** `ring forget`: ends a computer, or removes a server that is gone from the ring. */
 import { RingError } from "../../client/ring_error.ts";
+import type { Forgotten, StatusAnswer } from "../../protocol/requests.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
-import type { Forgotten } from "../../ring/computer_request.ts";
 import { isLive } from "../../ring/membership/member.ts";
-import type { StatusAnswer } from "../../ring/status_answer.ts";
 import { countText } from "../../runtime/counts.ts";
 import { agrees, askYesNo, declines, mayAsk } from "../../runtime/question.ts";
 import { isMeant } from "../../server/peers/gone_member.ts";

@@ -9,10 +9,9 @@ import {
   type Verdict,
   verifyMember,
 } from "../../client/verification.ts";
+import type { DamagedVersions, Health, StatusAnswer } from "../../protocol/requests.ts";
 import { reachableAddresses } from "../../protocol/wire/entrances.ts";
-import type { Health } from "../../ring/health_answer.ts";
 import type { Member } from "../../ring/membership/member.ts";
-import type { DamagedVersions, StatusAnswer } from "../../ring/request.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import type { Progress, Report } from "../../sync/report.ts";
 import { namesText } from "../../sync/words.ts";

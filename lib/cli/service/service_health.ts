@@ -5,9 +5,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Remote } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";
+import type { StatusAnswer, WebhookState } from "../../protocol/requests.ts";
 import { isHidden } from "../../ring/address.ts";
-import type { WebhookState } from "../../ring/health_answer.ts";
-import type { StatusAnswer } from "../../ring/request.ts";
 import { describeOthersFlags } from "../../status/problems.ts";
 import { readCredentials, type TlsFiles } from "../connection/credential_files.ts";
 import { findRing } from "../connection/find_ring.ts";

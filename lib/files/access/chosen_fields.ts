@@ -4,13 +4,12 @@
  * choice for each new one. Guests get even fewer (`guest_view.ts`).
  */
 import { movedFrom, movedTo } from "../../protocol/records/move.ts";
-import type { DeletedAnswer, DeletedFile } from "../../ring/bin_request.ts";
+import type { DeletedAnswer, DeletedFile, LogAnswer, StatusAnswer } from "../../protocol/requests.ts";
 import type { RingEvent } from "../../status/traffic/activity.ts";
 import { commandKindOf, conflictText, hasWonConflict } from "../../protocol/records/command_kind.ts";
 import { factOf, type Facts, factsOf, withFacts } from "../../protocol/records/facts.ts";
 import { deployDepthOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { LogAnswer, StatusAnswer } from "../../ring/request.ts";
 import type { Key } from "./key.ts";
 
 /** Whether each field is passed on as it is. */

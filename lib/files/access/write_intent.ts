@@ -4,8 +4,8 @@
  */
 import { subjectOf } from "../../protocol/own_files/own_files.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
+import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { ListedFile } from "../../ring/request.ts";
 import type { NameOptions, Source } from "../backend.ts";
 import type { FileChange } from "../change.ts";
 

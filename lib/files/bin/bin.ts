@@ -11,7 +11,7 @@ import { folderAbove, foldersAbove, isFolderName } from "../../protocol/records/
 import { isOneCommand } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
-import type { BinQuery, DeletedAnswer, DeletedFile, DeletedRequest } from "../../ring/bin_request.ts";
+import type { BinQuery, DeletedAnswer, DeletedFile, DeletedRequest } from "../../protocol/requests.ts";
 import { type FileRecord, ownFolder, pageOf, pageRecordsMax } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";

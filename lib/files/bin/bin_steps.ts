@@ -1,6 +1,5 @@
 /** Plans a restore from the bin. */
-import type { DeletedFile } from "../../ring/bin_request.ts";
-import type { PlannedStep } from "../../ring/request.ts";
+import type { DeletedFile, PlannedStep } from "../../protocol/requests.ts";
 import { stepTo } from "../history/past_steps.ts";
 
 /**

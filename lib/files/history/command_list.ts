@@ -4,9 +4,9 @@ import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf, type Move } from "../../protocol/records/facts.ts";
 import { movedTo } from "../../protocol/records/move.ts";
 import { originOf } from "../../protocol/records/origin.ts";
+import type { LoggedCommand } from "../../protocol/requests.ts";
 import { logNamesMax } from "../../protocol/wire/history_messages.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { LoggedCommand } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 
 /**

@@ -3,8 +3,8 @@
  * (`sqlite_files.ts`).
  */
 import { logsOf, startsLikeDatabase } from "../../protocol/records/sqlite_files.ts";
+import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { PlannedStep } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { BodyDamagedError, type BodyReader } from "../../storage/store.ts";
 import { stepUnder } from "../moves/moved_steps.ts";

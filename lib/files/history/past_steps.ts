@@ -6,8 +6,8 @@ import { factOf, type Facts, factsBytesMax, withFacts } from "../../protocol/rec
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { foldersOf, isLongerThan } from "../../protocol/records/name.ts";
 import { factsWithoutOrigin, originOf } from "../../protocol/records/origin.ts";
+import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { PlannedStep } from "../../ring/request.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import type { Store } from "../../storage/store.ts";
 

@@ -2,7 +2,7 @@
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { originOf } from "../../protocol/records/origin.ts";
-import type { PlanAnswer, PlannedStep } from "../../ring/request.ts";
+import type { PlanAnswer, PlannedStep } from "../../protocol/requests.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { findRecord } from "../client_file.ts";

@@ -2,8 +2,8 @@
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { originOf } from "../../protocol/records/origin.ts";
+import type { PlanAnswer, PlannedStep } from "../../protocol/requests.ts";
 import { type FileRecord, pageBytesMax, pageRecordsMax } from "../../ring/file_record.ts";
-import type { PlanAnswer, PlannedStep } from "../../ring/request.ts";
 
 /** Steps for one answer. */
 export class PlanPage {

@@ -1,8 +1,8 @@
 /** The steps of a restore for files that were moved since. */
 import { extname } from "node:path/posix";
 import { movedFrom } from "../../protocol/records/move.ts";
+import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { PlannedStep } from "../../ring/request.ts";
 import type { History } from "../history/history.ts";
 import { factsToRestore, haveSameContent, stepTo } from "../history/past_steps.ts";
 import { followedFileAt } from "./earlier_names.ts";

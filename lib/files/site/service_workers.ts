@@ -7,8 +7,8 @@
  * entry in the DNS. Other sites keep their host name, as their links may have it.
  */
 import { isIP } from "node:net";
+import type { StatusAnswer } from "../../protocol/requests.ts";
 import { isLoopback } from "../../ring/address.ts";
-import type { StatusAnswer } from "../../ring/request.ts";
 
 /** The names that the usual tools give to a worker. */
 export const workerNames: readonly string[] = [...[

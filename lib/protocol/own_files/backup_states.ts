@@ -4,7 +4,7 @@
  *
  * A failure is always a problem. Only an **expected** backup can be late: it has a timer, or has run on three days.
  */
-import type { BackupReport, InstalledBackup } from "../../ring/request.ts";
+import type { BackupReport, InstalledBackup } from "../requests.ts";
 
 /** The most backups in the list. Those that were tried longest ago are dropped. */
 export const backupsMax = 50;

@@ -1,5 +1,4 @@
 /** The key of a computer: its file and its password. `lib/files/access/COMPUTERS.md` has the design. */
-import { computersMax } from "../../ring/computer_request.ts";
 import { type MemberId, membersMax } from "../../ring/membership/member.ts";
 import {
   listOf,
@@ -14,6 +13,7 @@ import {
   textThat,
 } from "../field.ts";
 import { readComputerName } from "../records/facts.ts";
+import { computersMax } from "../wire/computer_messages.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 import { computerIn, keyNameOfComputer, Secret } from "../wire/secret.ts";
 

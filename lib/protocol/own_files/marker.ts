@@ -3,8 +3,8 @@
  * permission. All names of folders here have a slash at the end.
  */
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
-import type { ListedFile } from "../../ring/request.ts";
 import { type Acl, factOf, withFacts } from "../records/facts.ts";
+import type { ListedFile } from "../requests.ts";
 import { ownNames } from "./own_files.ts";
 
 /** The name of the marker of a folder. */

@@ -7,8 +7,8 @@
  */
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
 import { Buffer } from "node:buffer";
-import type { StoreHabits } from "../../ring/request.ts";
 import { nameError, quoteText } from "../records/name.ts";
+import type { StoreHabits } from "../requests.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 import type { Secret } from "../wire/secret.ts";
 import { ownNames } from "./own_files.ts";

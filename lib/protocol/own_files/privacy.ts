@@ -15,10 +15,10 @@
  * becomes public.
  */
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
-import type { ListedFile, Privacy } from "../../ring/request.ts";
 import { stampLast } from "../../ring/stamp.ts";
 import type { Acl } from "../records/facts.ts";
 import { quoteText } from "../records/name.ts";
+import type { ListedFile, Privacy } from "../requests.ts";
 import { ownNames } from "./own_files.ts";
 
 /** The file that makes the ring private. */

@@ -1,13 +1,13 @@
-/** Readers of the requests about the bin, and of their answers. */
-import type { DeletedAnswer, DeletedRequest, EmptyAnswer, EmptyRequest } from "../../ring/bin_request.ts";
+/** The requests about the bin, which has the deleted files that can come back, and their answers. */
 import { nameBytesMax, pageBytesMax, pageRecordsMax } from "../../ring/file_record.ts";
 import {
   listOf,
+  type Message,
+  type ObjectOf,
   objectOf,
   oneOf,
   readCount,
   readDate,
-  type Reader,
   readName,
   readRecord,
   readStamp,
@@ -17,39 +17,77 @@ import {
 import { inCommand } from "./history_messages.ts";
 
 const readPlace = textUpTo(nameBytesMax);
-const query = { prefix: readPlace, after: readPlace };
 
-/** The readers of requests, by message type. */
-export const requestReaders: readonly [string, Reader<DeletedRequest | EmptyRequest>][] = [
-  ["DELETED", objectOf({ type: oneOf(["DELETED"]), ...query }, { since: readDate })],
-  ["EMPTY", objectOf({ type: oneOf(["EMPTY"]), ...query }, { upTo: readStamp, ...inCommand })],
-];
+/** A page of the bin. */
+export type BinQuery = ObjectOf<typeof query>;
+const query = {
+  /** A file, a folder with a slash at its end, or empty for all files. A database counts together with its logs. */
+  prefix: readPlace,
+  /** The `next` of the page before; empty for the first page. */
+  after: readPlace,
+};
 
-const readDeleted = objectOf({ record: readRecord, deletion: readRecord, until: readCount }, {
+export const binRequests = {
+  /** Lists deleted files, by name. */
+  DELETED: objectOf(query, {
+    /** Only files that were deleted at this time or later, in milliseconds since 1970. */
+    since: readDate,
+  }),
+  /** Purges deleted files. It is no field of a PURGE, as an older server would ignore that and delete the others. */
+  EMPTY: objectOf(query, {
+    /** The newest deletion that the user has agreed to purge. Without it, the server only says what it would purge. */
+    upTo: readStamp,
+    ...inCommand,
+  }),
+};
+
+/** A file in the bin. */
+export type DeletedFile = ReturnType<typeof readDeleted>;
+const readDeleted = objectOf({
+  /** The file as it was last. */
+  record: readRecord,
+  /** Its tombstone. */
+  deletion: readRecord,
+  /** When it expires, in milliseconds since 1970. */
+  until: readCount,
+}, {
+  /** It would change how other files in its folder are served, and so comes back only by name. */
   onlyByName: readTrue,
+  /** Its outermost folder below the `prefix` that was deleted with it, or has no files now. */
   folder: readPlace,
 });
+
+/** A name whose versions are purged, with the `stamp` of its tombstone and the `size` of its last content. */
+export type PurgedName = ReturnType<typeof readPurged>;
 const readPurged = objectOf({ name: readName, stamp: readStamp, size: readCount }, {
+  /** It is an earlier name of a deleted file. */
   isEarlier: readTrue,
+  /** The bytes of each further deleted file that has had this name. */
   otherSizes: listOf(readCount, pageBytesMax),
 });
 
-/** The readers of answers, by message type. A file may have many earlier names, so only their bytes limit them. */
-export const answerReaders: readonly [string, Reader<DeletedAnswer | EmptyAnswer>][] = [
-  [
-    "DELETED",
-    objectOf({ type: oneOf(["DELETED"]), status: oneOf([200]), files: listOf(readDeleted, pageRecordsMax) }, {
-      others: listOf(readDeleted, pageBytesMax),
-      next: readPlace,
-    }),
-  ],
-  [
-    "EMPTY",
-    objectOf({
-      type: oneOf(["EMPTY"]),
-      status: oneOf([200]),
-      purged: listOf(readPurged, pageBytesMax),
-      skipped: listOf(readName, pageBytesMax),
-    }, { next: readPlace }),
-  ],
-];
+/** A file may have many earlier names, so only their bytes limit some of these lists. */
+export const binAnswers = {
+  /** The `files` that a restore brings back. A page may be empty although more follow. */
+  DELETED: objectOf({ status: oneOf([200]), files: listOf(readDeleted, pageRecordsMax) }, {
+    /** The deleted files whose names later files have taken. Older clients would try to restore them as `files`. */
+    others: listOf(readDeleted, pageBytesMax),
+    next: readPlace,
+  }),
+  EMPTY: objectOf({
+    status: oneOf([200]),
+    purged: listOf(readPurged, pageBytesMax),
+    /** The names that keep their versions: another file needs them, or the name is too long for a mark. */
+    skipped: listOf(readName, pageBytesMax),
+  }, { next: readPlace }),
+};
+
+export type DeletedRequest = Message<typeof binRequests, "DELETED">;
+export type EmptyRequest = Message<typeof binRequests, "EMPTY">;
+export type DeletedAnswer = Message<typeof binAnswers, "DELETED">;
+export type EmptyAnswer = Message<typeof binAnswers, "EMPTY">;
+
+/** The sizes of the deleted files that go with a name. */
+export function sizesOfPurged({ size, isEarlier, otherSizes = [] }: PurgedName): readonly number[] {
+  return isEarlier ? otherSizes : [size, ...otherSizes];
+}

@@ -1,16 +1,8 @@
-/** Decodes the parts of a STATUS about health (`lib/ring/health_answer.ts`). */
+/**
+ * The parts of a STATUS about health: that of a ring, and the facts of one server that it is worked out from
+ * (`lib/status/health.ts`). Times are in milliseconds since 1970.
+ */
 import { nameBytesMax } from "../../ring/file_record.ts";
-import {
-  type Condition,
-  domainsMax,
-  droppedFoldersMax,
-  flagsMax,
-  type Health,
-  lostNamesMax,
-  problemsMax,
-  sentEntriesMax,
-  webhookStates,
-} from "../../ring/health_answer.ts";
 import { membersMax } from "../../ring/membership/member.ts";
 import {
   listOf,
@@ -24,31 +16,54 @@ import {
   readTrue,
   textUpTo,
 } from "../field.ts";
+import { domainsMax, droppedFoldersMax, flagsMax, lostNamesMax, problemsMax, sentEntriesMax } from "../health.ts";
 
 /** The most steps of a problem. */
 const stepsMax = 16;
 
+/** A server has at most one problem for each of its host names. */
+const certificatesMax = 100;
+
 /** A sentence may have the names of many domains, or the answer of an authority. */
 const readSentence = textUpTo(64 * 1024);
 const readFlags = listOf(readSentence, flagsMax);
+
+/** The names of a few of the files that are counted. */
 const readNames = listOf(textUpTo(4 * nameBytesMax), 4 * lostNamesMax);
-
-/** A server has at most one problem for each of its host names. */
-const certificatesMax = 100;
-const readCertificate = objectOf({ hosts: readSentence }, { until: readDate, failure: readSentence });
-
 const namedFiles = { since: readDate, lastAt: readDate, count: readCount, names: readNames };
-const folderCount = { name: textUpTo(nameBytesMax), count: readCount };
 
-/** Reads the files that a server has dropped. */
+/** A folder, and a number of its files. */
+export type FolderCount = ReturnType<typeof readFolderCount>;
+const folderCount = { name: textUpTo(nameBytesMax), count: readCount };
+const readFolderCount = objectOf(folderCount);
+
+/** The dropped files of one folder: `inDay` of them in the day since `dayAt`, and `usual` on other days. */
+export type DroppedInFolder = ReturnType<typeof readDroppedInFolder>;
+const readDroppedInFolder = objectOf({ ...folderCount, dayAt: readDate, inDay: readCount, usual: readCount });
+
+/** The last copies that a server has evicted (`lib/storage/versions/dropped_files.ts`). `names` has the latest. */
+export type DroppedFiles = ReturnType<typeof readDroppedFiles>;
 export const readDroppedFiles = objectOf(namedFiles, {
+  /** How many of the files were overwritten, and not deleted. Older releases have none of the optional fields. */
   overwritten: readCount,
-  folders: listOf(objectOf({ ...folderCount, dayAt: readDate, inDay: readCount, usual: readCount }), droppedFoldersMax),
+  /** The latest first. */
+  folders: listOf(readDroppedInFolder, droppedFoldersMax),
+  /** When the problem last became worse, and whether the owner has dismissed it since. */
   newsAt: readDate,
   isAccepted: readTrue,
 });
 
-/** Reads a problem that was sent. */
+/** The result of the last message to a server's webhook. A server without `--notify` has the state `none`. */
+export type WebhookState = ReturnType<typeof readWebhookState>;
+const readWebhookState = objectOf({ state: oneOf(["none", "untested", "working", "failing"]) }, {
+  /** The last answer of a failing webhook, without its URL. */
+  failure: readSentence,
+  /** The result of the last test message since the server's start; absent if there was none. */
+  test: objectOf({}, { failure: readSentence }),
+});
+
+/** A {@linkcode Problem} that was sent. `at` is the date of the message. */
+export type Sent = ReturnType<typeof readSent>;
 export const readSent = objectOf({ kind: readSentence, at: readDate }, {
   server: readSentence,
   id: readSentence,
@@ -57,94 +72,215 @@ export const readSent = objectOf({ kind: readSentence, at: readDate }, {
   isSiteDown: readTrue,
 });
 
-/** Reads the last message about each problem. */
+/** The last message about each problem. An entry without `sent` is a problem's end. */
+export type SentLog = ReturnType<typeof readSentLog>;
 export const readSentLog = listOf(
   objectOf({ number: readCount, key: readSentence }, { sent: readSent }),
   sentEntriesMax,
 );
 
-export const readCondition: Reader<Condition> = objectOf(
-  {
-    since: objectOf({}, {
-      behind: readDate,
-      full: readDate,
-      unserved: readDate,
-      clock: readDate,
-      copies: readDate,
-      certificate: readDate,
-      port: readDate,
-      webhook: readDate,
-    }),
-  },
-  {
-    progress: objectOf({ files: readCount, ms: readCount }),
-    isRepairing: readTrue,
-    lost: objectOf(namedFiles),
-    dropped: readDroppedFiles,
-    unserved: objectOf({ count: readCount, names: readNames }),
-    hasUnsavedRecords: readTrue,
-    siteReserveBytes: readCount,
-    protectedBytes: readCount,
-    rebuiltAt: readDate,
-    clock: objectOf({ seconds: readCount, side: oneOf(["ahead of", "behind"]) }),
-    minCopies: readCount,
-    certificate: readCertificate,
-    moreCertificates: listOf(readCertificate, certificatesMax),
-    missingDomains: listOf(
-      objectOf({ name: readSentence, folder: readSentence, isRefused: readBoolean, since: readDate }),
-      domainsMax,
-    ),
-    authorityConflict: objectOf({
-      names: listOf(readSentence, domainsMax),
-      servers: listOf(objectOf({ id: readId, host: readSentence }), membersMax),
-    }),
-    port: objectOf({ usual: readCount, used: readCount }),
-    webhook: objectOf({ state: oneOf(webhookStates) }, {
-      failure: readSentence,
-      test: objectOf({}, { failure: readSentence }),
-    }),
-    alarms: objectOf({ log: readSentLog, seen: listOf(readSentence, problemsMax), isSending: readBoolean }),
-    site: objectOf({ web: readSentence }, { siteUrl: readSentence }),
-    siteLooks: listOf(
-      objectOf({ server: readId, port: readCount, dismissals: readCount, isOpen: readBoolean }, {
-        closedSince: readDate,
-      }),
-      membersMax,
-    ),
-    neverReached: listOf(objectOf({ server: readId, port: readCount }), membersMax),
-    failingMounts: objectOf({ since: readDate, count: readCount, names: readNames }),
-    flags: readFlags,
-    missingFlags: listOf(objectOf({ name: readSentence, since: readDate }), flagsMax),
-    room: objectOf({ freeBytes: readCount, bytesInAll: readCount }),
-  },
-);
+/** The facts by which servers agree on their messages, also if they can store nothing. */
+export type AlarmState = ReturnType<typeof readAlarmState>;
+const readAlarmState = objectOf({
+  log: readSentLog,
+  /** The keys of the problems that the server found at its last check. Empty without `--notify`. */
+  seen: listOf(readSentence, problemsMax),
+  isSending: readBoolean,
+});
 
-const readProblem = objectOf(
-  {
-    key: readSentence,
-    kind: readSentence,
-    since: readDate,
-    title: readSentence,
-    risk: readSentence,
-    steps: listOf(readSentence, stepsMax),
-  },
-  { server: readId, names: readNames, folders: listOf(objectOf(folderCount), droppedFoldersMax), id: readSentence },
-);
+/** One of the `watchedFlags`, and the date of the first start without it. */
+export type MissingFlag = ReturnType<typeof readMissingFlag>;
+const readMissingFlag = objectOf({ name: readSentence, since: readDate });
 
-export const readHealth: Reader<Health> = objectOf(
-  {
-    problems: listOf(readProblem, problemsMax),
-    dismissed: readCount,
-    servers: listOf(
-      objectOf({ id: readId, name: readSentence, has: oneOf(["everything", "part", "unknown"]), text: readSentence }, {
-        freeBytes: readCount,
-        flags: readFlags,
-        refusesComputers: readTrue,
-        unreachedPort: readCount,
-        domains: listOf(objectOf({ url: readSentence, folder: readSentence }), domainsMax),
-      }),
-      membersMax,
-    ),
-  },
-  { copies: readCount },
-);
+/** Host names whose certificate is missing (no `until`), or should have been renewed. */
+export type CertificateProblem = ReturnType<typeof readCertificate>;
+const readCertificate = objectOf({ hosts: readSentence }, { until: readDate, failure: readSentence });
+
+/** The site port of another server, which this one has reached at some time (`lib/server/health/site_looks.ts`). */
+export type SiteLook = ReturnType<typeof readSiteLook>;
+const readSiteLook = objectOf({
+  server: readId,
+  port: readCount,
+  /** How often the owner had dismissed the closed port when it was last reached. */
+  dismissals: readCount,
+  /** Whether the last probe has reached it. */
+  isOpen: readBoolean,
+}, {
+  /** Present if it has been closed for five minutes while its server was live. */
+  closedSince: readDate,
+});
+
+/** A `--domain NAME=FOLDER/` that only other servers have. Unless the name is refused, it has another folder here. */
+export type MissingDomain = ReturnType<typeof readMissingDomain>;
+const readMissingDomain = objectOf({
+  name: readSentence,
+  folder: readSentence,
+  isRefused: readBoolean,
+  since: readDate,
+});
+
+/** Names whose servers differ in `--acme`, and the host of each server's authority. */
+export type AuthorityConflict = ReturnType<typeof readAuthorityConflict>;
+const readAuthorityConflict = objectOf({
+  names: listOf(readSentence, domainsMax),
+  servers: listOf(objectOf({ id: readId, host: readSentence }), membersMax),
+});
+
+/** The states of a server that last for a while, and whose beginning it remembers. */
+export type LastingState = keyof typeof beginnings;
+const beginnings = {
+  behind: readDate,
+  full: readDate,
+  unserved: readDate,
+  clock: readDate,
+  copies: readDate,
+  certificate: readDate,
+  port: readDate,
+  webhook: readDate,
+};
+export const lastingStates: readonly string[] = Object.keys(beginnings);
+
+/** The facts that a server knows only about itself. */
+export type Condition = ReturnType<typeof readCondition>;
+export const readCondition = objectOf({
+  /** When each of the states began that the server is in. */
+  since: objectOf({}, beginnings),
+}, {
+  /** How many files it has fetched since it began to catch up, in how many milliseconds. */
+  progress: objectOf({ files: readCount, ms: readCount }),
+  /** Present from the first damaged file that it finds until it has checked all. */
+  isRepairing: readTrue,
+  /** The files whose content is damaged here, and that no other server has sent. */
+  lost: objectOf(namedFiles),
+  dropped: readDroppedFiles,
+  /**
+   * Present if visitors get 503: for these files, whose bodies no live server has. A `count` of 0 says that the server
+   * has no list of the site, so that it is unknown which files it lacks.
+   */
+  unserved: objectOf({ count: readCount, names: readNames }),
+  /** Its disk has no space for the due records. */
+  hasUnsavedRecords: readTrue,
+  /** The reserve of the site in bytes, if it has refused private files for that. */
+  siteReserveBytes: readCount,
+  /** The bytes of the copies that `--keep-at-least` protects, if there are any. */
+  protectedBytes: readCount,
+  /** When its database was last found to be damaged, and rebuilt from what was left. */
+  rebuiltAt: readDate,
+  /** How far its clock is from those of the others, if it refuses writes for that reason. */
+  clock: objectOf({ seconds: readCount, side: oneOf(["ahead of", "behind"]) }),
+  /** The number of `--min-copies`, if fewer servers are live. */
+  minCopies: readCount,
+  /** The most urgent problem with its certificates of HTTPS, and the others, which older releases ignore. */
+  certificate: readCertificate,
+  moreCertificates: listOf(readCertificate, certificatesMax),
+  /** The differences to the flags of the other servers (`lib/server/health/domain_condition.ts`). */
+  missingDomains: listOf(readMissingDomain, domainsMax),
+  authorityConflict: readAuthorityConflict,
+  /** The port that its links have, if another program has taken that, and the one that it uses instead. */
+  port: objectOf({ usual: readCount, used: readCount }),
+  /** Absent if the server is of an older release, which may have a webhook or not. */
+  webhook: readWebhookState,
+  alarms: readAlarmState,
+  /** The URL of its site port, and its `--site-url`. Absent without HTTP, and in older releases. */
+  site: objectOf({ web: readSentence }, { siteUrl: readSentence }),
+  siteLooks: listOf(readSiteLook, membersMax),
+  /** The site ports of live members that it has tried twice, and has never reached. */
+  neverReached: listOf(objectOf({ server: readId, port: readCount }), membersMax),
+  /** The mounted folders whose stores have failed for minutes, and since when the first of them does. */
+  failingMounts: objectOf({ since: readDate, count: readCount, names: readNames }),
+  /** The names of its lasting flags, and the flags of an earlier start that it lacks. */
+  flags: readFlags,
+  missingFlags: listOf(readMissingFlag, flagsMax),
+  /** The free bytes, with those of older versions, and the size of its disk or quota. Absent if that is unknown. */
+  room: objectOf({ freeBytes: readCount, bytesInAll: readCount }),
+});
+
+const readProblem = objectOf({
+  /** Stays the same for as long as the problem lasts. */
+  key: readSentence,
+  /** One of `problemKinds`, or a kind of a later release. */
+  kind: readSentence,
+  /** When it began, or was noticed. */
+  since: readDate,
+  /** A sentence, without a full stop. */
+  title: readSentence,
+  /** The risk, in sentences. */
+  risk: readSentence,
+  /** The remedies. Commands are in backticks. */
+  steps: listOf(readSentence, stepsMax),
+}, {
+  /** The server that it is about, if that is a single one. */
+  server: readId,
+  /** Only these two have the names of files, as others may read the rest. */
+  names: readNames,
+  folders: listOf(readFolderCount, droppedFoldersMax),
+  /** The ID for `ring status --dismiss`, if the owner may dismiss it. It changes when the problem gets worse. */
+  id: readSentence,
+});
+
+/** One thing that is wrong. The fields below are for the server's own notifications: a client of its port drops them. */
+export interface Problem extends ReturnType<typeof readProblem> {
+  /** Present if its ID also changes for other reasons. It has become worse only if this number has grown. */
+  readonly size?: number;
+  /** The incarnation of a server that is gone. It tells one absence from the next. */
+  readonly incarnation?: number;
+  /** Present, and true, if no server for visitors answers since this problem began. */
+  readonly isSiteDown?: true;
+  /** Other keys under which it may have been sent: by an older release, or together with other folders. */
+  readonly formerKeys?: readonly string[];
+}
+
+/** The sentence for the end of the problem with this key. */
+export type AllClear = Pick<Problem, "key" | "title">;
+
+const readHolding = objectOf({
+  id: readId,
+  /** Its name in a sentence. */
+  name: readSentence,
+  /**
+   * - `everything`: it knows that it has every file, and has found none of them damaged.
+   * - `part`: it is known to lack some.
+   * - `unknown`: it does not answer, is of an older release, or has not compared with a server that is gone.
+   */
+  has: oneOf(["everything", "part", "unknown"]),
+  /** The same for people: `catching up, 393 of 600, about 2 min left`. */
+  text: readSentence,
+}, {
+  /** Its disk space for more files, if it has reported that. */
+  freeBytes: readCount,
+  /** The names of its lasting flags, if it has reported them. */
+  flags: readFlags,
+  /** It has a secret, but is too old for the keys of computers. */
+  refusesComputers: readTrue,
+  /** Its site port, if others have tried it, and none has ever reached it. A firewall may allow only visitors. */
+  unreachedPort: readCount,
+  /** Its domains that show one folder. Absent if it does not answer, or knows no site folders. */
+  domains: listOf(objectOf({ url: readSentence, folder: readSentence }), domainsMax),
+});
+
+/** Whether one server has everything. A client of the ring's port drops the field below. */
+export interface Holding extends ReturnType<typeof readHolding> {
+  /** Whether another server reaches its site port. Absent if none that answers ever has. */
+  readonly isSiteOpen?: boolean;
+}
+
+const readHealthFields = objectOf({
+  /** The worst one is the first. */
+  problems: listOf<Problem>(readProblem, problemsMax),
+  /** How many further problems the owner has dismissed. */
+  dismissed: readCount,
+  /** All members, in the order of the status. */
+  servers: listOf<Holding>(readHolding, membersMax),
+}, {
+  /** How many servers that answer are known to have the least safe file; absent if that is not known. */
+  copies: readCount,
+});
+
+/** All is well if, and only if, `problems` is empty. A client of the ring's port drops the fields below. */
+export interface Health extends ReturnType<typeof readHealthFields> {
+  /** For `lib/status/news.ts`: the dismissed problems, and those that the reports of mirrors and backups rule out. */
+  readonly dismissedKeys?: readonly string[];
+  readonly allClears?: readonly AllClear[];
+}
+
+export const readHealth: Reader<Health> = readHealthFields;

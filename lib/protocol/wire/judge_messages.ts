@@ -1,51 +1,90 @@
-/** Decodes the messages with which a server checks a change without making it (`lib/ring/judge_request.ts`). */
-import { gainedNamesMax, gainsMax, type JudgeAnswer, type JudgeRequest } from "../../ring/judge_request.ts";
+/** The request with which a client asks what a change would do, and the server's verdict. */
 import { listBytesMax, listedFilesMax } from "../change_list.ts";
 import {
   listOf,
+  type Message,
+  type ObjectOf,
   objectOf,
   oneOf,
   readBodySize,
   readCount,
   readDigest,
-  type Reader,
   readError,
   readName,
   readTrue,
 } from "../field.ts";
 import { ProtocolError } from "./protocol_error.ts";
 
-const readFields = objectOf(
-  { type: oneOf(["JUDGE"]), size: readBodySize, contents: listOf(readCount, listedFilesMax) },
-  { alone: readTrue, preview: readDigest, onlyGains: readTrue },
-);
+/** The most gains in a verdict, and the most names in a gain. */
+export const gainsMax = 50;
+export const gainedNamesMax = 5;
 
-/** Reads the request. */
-export function readJudgeRequest(value: unknown, at: string): JudgeRequest {
-  const request = readFields(value, at);
-  const { size, contents } = request;
-  if (size > listBytesMax) throw new ProtocolError(413, `Cannot check ${size} bytes: the limit is ${listBytesMax}`);
-  if (contents.reduce((sum, bytes) => sum + bytes, 0) <= size) return request;
-  throw new ProtocolError(400, `Cannot read ${at}: its contents are larger than its body`);
-}
+/** `size` has the bytes in the body, and `contents` those in each content. */
+const readFields = objectOf({ size: readBodySize, contents: listOf(readCount, listedFilesMax) }, {
+  /** The client would write the files one by one. */
+  alone: readTrue,
+  /** In place of a list: the hash of a preview that the client would publish. */
+  preview: readDigest,
+  /** Asks only for the gains, which takes less time. */
+  onlyGains: readTrue,
+});
 
-const readFiles = objectOf({ count: readCount, names: listOf(readName, listedFilesMax) });
-const readGain = objectOf(
-  { count: readCount, names: listOf(readName, gainedNamesMax) },
-  { name: readError, isLink: readTrue, deletedBefore: readCount },
-);
-
-/** Reads the answer. */
-export const readJudgeAnswer: Reader<JudgeAnswer> = objectOf(
-  { type: oneOf(["JUDGE"]), status: oneOf([200]) },
-  {
-    refusal: readError,
-    opened: readFiles,
-    added: readFiles,
-    addedWithPassword: readFiles,
-    exempted: readFiles,
-    closed: readFiles,
-    otherPasswords: readFiles,
-    gains: listOf(readGain, gainsMax),
+export const judgeRequests = {
+  /**
+   * Checks a change without making it. It is no field of a CHANGE, as an older server would ignore that and make the
+   * change. The body has the contents of the uploads that are named like `_headers`, and then the list.
+   */
+  JUDGE(value: unknown, at: string): ReturnType<typeof readFields> {
+    const request = readFields(value, at);
+    const { size, contents } = request;
+    if (size > listBytesMax) throw new ProtocolError(413, `Cannot check ${size} bytes: the limit is ${listBytesMax}`);
+    if (contents.reduce((sum, bytes) => sum + bytes, 0) <= size) return request;
+    throw new ProtocolError(400, `Cannot read ${at}: its contents are larger than its body`);
   },
-);
+};
+
+/** A number of files, and the names of as many as fit in an answer. */
+export type CountedFiles = ReturnType<typeof readFiles>;
+const readFiles = objectOf({ count: readCount, names: listOf(readName, listedFilesMax) });
+
+/** The files whose readers a change affects. A field without files is absent. */
+export type ReaderEffects = Partial<ObjectOf<typeof effects>>;
+const effects = {
+  /** Everybody would read these, which are closed now: under this name, or that of their source. */
+  opened: readFiles,
+  /** Everybody would read these new files. */
+  added: readFiles,
+  /** These new files would have a password. Older servers leave this out. */
+  addedWithPassword: readFiles,
+  /** Those of `opened` and `added` that the site opens by exempting another public folder. Older servers omit it. */
+  exempted: readFiles,
+  /** These would lose visitors. */
+  closed: readFiles,
+  /** Other passwords than now would open these. A key does not learn that: it could test guesses. */
+  otherPasswords: readFiles,
+};
+
+/** The files that a link or a key reads only after a move, a copy or a restore. */
+export type Gain = ReturnType<typeof readGain>;
+const readGain = objectOf({ count: readCount, names: listOf(readName, gainedNamesMax) }, {
+  /** Its name for people. A client with a key gets one gain for all, without a name. */
+  name: readError,
+  isLink: readTrue,
+  /** How many of the files were deleted or replaced before the link was made. Their names come first. */
+  deletedBefore: readCount,
+});
+
+export const judgeAnswers = {
+  JUDGE: objectOf({ status: oneOf([200]) }, {
+    refusal: readError,
+    ...effects,
+    /** Also present with a refusal, as a command may leave out the refused files. */
+    gains: listOf(readGain, gainsMax),
+  }),
+};
+
+export type JudgeRequest = Message<typeof judgeRequests>;
+export type JudgeAnswer = Message<typeof judgeAnswers>;
+
+/** The result of a check: why the change would be refused, or its effects. */
+export type Verdict = Omit<JudgeAnswer, "type" | "status">;

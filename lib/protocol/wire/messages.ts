@@ -3,20 +3,12 @@
  *
  * Everything from outside is checked here, field by field (`lib/protocol/field.ts`); all other code trusts the types. A
  * message may be followed by a body of `size` raw bytes. The body is read only after its message has been accepted.
+ *
+ * This file has the readers of the messages between servers. `../requests.ts` has those of clients.
  */
-import { addressLengthMax } from "../../ring/address.ts";
 import { assert } from "../../ring/assert.ts";
-import {
-  batchBodyBytes,
-  changedNamesMax,
-  inlineBytesMax,
-  isPack,
-  nameBytesMax,
-  packedBytesMax,
-  packedFilesMax,
-  pageRecordsMax,
-} from "../../ring/file_record.ts";
-import { membersMax, memberStatuses } from "../../ring/membership/member.ts";
+import { batchBodyBytes, changedNamesMax, inlineBytesMax, isPack, nameBytesMax } from "../../ring/file_record.ts";
+import { membersMax } from "../../ring/membership/member.ts";
 import {
   type BodyMessage,
   type Command,
@@ -33,20 +25,17 @@ import {
 import { packBytesMax } from "../../ring/pack.ts";
 import { claimsToldMax } from "../../ring/replication/received_writes.ts";
 import { writesMax } from "../../ring/replication/writes.ts";
-import type { ClientAnswer, ClientRequest, ErrorAnswer } from "../../ring/request.ts";
-import { listBytesMax, listedFilesMax, readReaders } from "../change_list.ts";
 import {
   emptyOr,
   listOf,
+  type Message,
   objectOf,
   oneOf,
   readAddress,
   readBodySize,
   readBoolean,
   readBucketDigests,
-  readContentType,
   readCount,
-  readDate,
   readDigest,
   type Reader,
   readError,
@@ -57,44 +46,17 @@ import {
   readRecord,
   readRecords,
   readStamp,
-  readStatus,
   readTrue,
-  readUrl,
   readWeb,
-  textThat,
   textUpTo,
 } from "../field.ts";
-import {
-  readBackupReport,
-  readInstalledBackup,
-  readMirrorReport,
-  readMissingFolder,
-} from "../own_files/mirror_list.ts";
-import { readHabits } from "../own_files/store_habits.ts";
-import { publishedMax } from "../own_files/privacy.ts";
-import { readSeries } from "../records/facts.ts";
 import { quoteText } from "../records/name.ts";
-import { readUnreached } from "../unreached.ts";
-import { answerReaders as binAnswers, requestReaders as binRequests } from "./bin_messages.ts";
-import { readComputerAnswer, readComputerRequest } from "./computer_messages.ts";
+import { answerReaders, type ClientAnswer, type ClientRequest, type ErrorAnswer, requestReaders } from "../requests.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
-import { readCondition, readHealth } from "./health_messages.ts";
-import { answerReaders as historyAnswers, inCommand, requestReaders as historyRequests } from "./history_messages.ts";
-import { readJudgeAnswer, readJudgeRequest } from "./judge_messages.ts";
-import { pieceAnswers, pieceRequests, readPatch } from "./piece_messages.ts";
 import { ProtocolError } from "./protocol_error.ts";
-import { isServerName, serverNameRule } from "./server_name.ts";
-import { runningCommandsMax } from "../records/command_id.ts";
+import { memberFields } from "./status_messages.ts";
 
 // Messages between servers.
-
-const memberFields = {
-  id: readId,
-  incarnation: readCount,
-  status: oneOf(memberStatuses),
-  address: readAddress,
-  position: readPosition,
-};
 
 const readMember = objectOf(memberFields, { web: readWeb });
 
@@ -104,31 +66,6 @@ const readMembers = listOf(readMember, membersMax);
 const readIds = listOf(readId, membersMax);
 
 const readLacks = listOf(objectOf({ id: readId, files: readCount }, { known: readCount }), membersMax);
-
-/** Reads the members in a STATUS. */
-const readListedMembers = listOf(
-  objectOf(memberFields, {
-    web: readWeb,
-    full: readTrue,
-    relay: readAddress,
-    name: textThat(isServerName, serverNameRule),
-    version: readLabel,
-  }),
-  membersMax,
-);
-
-/** The most sites in the STATUS of a server: more than a certificate can have names. */
-const sitesMax = 128;
-
-const readSites = listOf(
-  objectOf({ url: readUrl, folder: textUpTo(nameBytesMax) }, { path: textUpTo(nameBytesMax) }),
-  sitesMax,
-);
-
-/** How many folders can be mounted. */
-export const mountsMax = 100;
-
-const readMounts = listOf(textUpTo(nameBytesMax), mountsMax);
 
 const circleName = { creator: readId, boot: readLabel, sequence: readCount };
 
@@ -142,9 +79,6 @@ const readSurvey = objectOf({ id: readId, list: readDigest, files: readDigest, i
 
 /** Reads the names of files that others have changed, so that a CHANGE was not made. */
 const readChanged = listOf(readName, changedNamesMax);
-
-/** Reads the files that a CHANGE has left as they are. Their number is limited by the size of a frame. */
-const readRefused = listOf(objectOf({ item: readName, status: readStatus, error: readError }), listedFilesMax);
 
 const readClaims = listOf(readStamp, claimsToldMax);
 
@@ -293,209 +227,15 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
   ],
 ]);
 
-// Requests of clients, and transfers of bodies between servers.
+// Transfers of bodies between servers.
 
-const readListOptions = objectOf(
-  {},
-  {
-    prefix: textUpTo(nameBytesMax),
-    after: textUpTo(nameBytesMax),
-    own: readTrue,
-    withPrivate: readTrue,
-    tombstones: readTrue,
-    versions: readTrue,
-    withHabits: readTrue,
-    withReaders: readTrue,
-    withExposed: readTrue,
-    marked: readTrue,
-    contents: listOf(readDigest, pageRecordsMax),
-  },
-);
-
-const readPlaces = listOf(textUpTo(nameBytesMax + 1), 2 * pageRecordsMax);
-const readVisitors = oneOf(["everybody", "password", "nobody"] as const);
-const readReachingKey = objectOf({ name: textUpTo(nameBytesMax), places: readPlaces }, { isLink: readTrue });
-const readListedReaders = objectOf(
-  { place: readVisitors, files: listOf(readVisitors, pageRecordsMax) },
-  { keys: listOf(readReachingKey, pageRecordsMax), hasMoreKeys: readTrue },
-);
-
-/** Reads the size of the list of a change. */
-const readListSize: Reader<number> = (value, at) => {
-  const size = readBodySize(value, at);
-  if (size <= listBytesMax) return size;
-  throw new ProtocolError(413, `Cannot accept a list of ${size} bytes: the limit is ${listBytesMax}`);
+const transferReaders = {
+  BODY: objectOf(
+    { ...envelope, upload: readLabel, visited: readIds, size: readBodySize },
+    { label: readDigest, isInParts: readTrue, following: readCount, forPreview: readTrue },
+  ),
+  FETCH: objectOf({ sha256: readDigest }, { offset: readCount }),
 };
-
-const readPackFields = objectOf({
-  type: oneOf(["PACK"]),
-  size: readCount,
-  files: listOf(objectOf({ item: readName, size: readCount }, { modified: readDate }), packedFilesMax),
-}, { ...inCommand, following: readCount });
-
-/** Reads a pack: its files must be small, and have as many bytes as will follow. */
-const readPack: Reader<ClientRequest> = (value, at) => {
-  const pack = readPackFields(value, at);
-  const { size, files } = pack;
-  const large = files.find((file) => file.size > inlineBytesMax);
-  const reason = large !== undefined
-    ? `${quoteText(large.item)} has more than ${inlineBytesMax} bytes`
-    : size > packedBytesMax
-    ? `it has more than ${packedBytesMax} bytes`
-    : files.length === 0
-    ? "it has no files"
-    : files.reduce((sum, file) => sum + file.size, 0) !== size
-    ? `its files do not have ${size} bytes`
-    : undefined;
-  if (reason === undefined) return pack;
-  throw new ProtocolError(400, `Cannot accept a PACK: ${reason}`);
-};
-
-/** Reads the hash of a list, or the beginning of the hash. */
-const readListStart = textThat((text) => /^[0-9a-f]{8,64}$/.test(text), "8 to 64 lower-case hexadecimal digits");
-
-const readHashes = listOf(readDigest, packedFilesMax);
-
-const readList: Reader<ClientRequest> = (value, at) => {
-  const { prefix = "", after = "", ...rest } = readListOptions(value, at);
-  return { type: "LIST", prefix, after, ...rest };
-};
-
-const requestReaders = new Map<string, Reader<ClientRequest | BodyMessage | FetchMessage>>([
-  ...historyRequests,
-  ...binRequests,
-  ...pieceRequests,
-  ["GET", objectOf({ type: oneOf(["GET"]), item: readName }, { stamp: readStamp, brief: readTrue })],
-  [
-    "PUT",
-    objectOf(
-      { type: oneOf(["PUT"]), item: readName, size: readBodySize },
-      {
-        contentType: readContentType,
-        modified: readDate,
-        replaces: emptyOr(readStamp),
-        beside: readTrue,
-        following: readCount,
-        source: readName,
-        readers: readReaders,
-        mirrored: readTrue,
-        series: readSeries,
-        before: readStamp,
-        transfer: readDigest,
-        patch: readPatch,
-        ...inCommand,
-      },
-    ),
-  ],
-  ["PACK", readPack],
-  ["JUDGE", readJudgeRequest],
-  ["COMPUTER", readComputerRequest],
-  [
-    "CHANGE",
-    objectOf(
-      { type: oneOf(["CHANGE"]), size: readListSize },
-      {
-        preview: readTrue,
-        deploy: objectOf({ folder: textUpTo(nameBytesMax) }, { since: emptyOr(readStamp) }),
-        ...inCommand,
-      },
-    ),
-  ],
-  ["KEEP", objectOf({ type: oneOf(["KEEP"]), item: readName, sha256: readDigest }, inCommand)],
-  ["PUBLISH", objectOf({ type: oneOf(["PUBLISH"]), list: readListStart }, inCommand)],
-  ["DELETE", objectOf({ type: oneOf(["DELETE"]), item: readName }, { replaces: emptyOr(readStamp), ...inCommand })],
-  ["LIST", readList],
-  ["BODIES", objectOf({ type: oneOf(["BODIES"]), hashes: readHashes })],
-  [
-    "WATCH",
-    objectOf(
-      { type: oneOf(["WATCH"]), prefix: textUpTo(nameBytesMax), after: textUpTo(64) },
-      {
-        mirror: readMirrorReport,
-        backup: readBackupReport,
-        installedBackup: readInstalledBackup,
-        missingFolder: readMissingFolder,
-        markers: readTrue,
-      },
-    ),
-  ],
-  [
-    "STATUS",
-    objectOf({ type: oneOf(["STATUS"]) }, {
-      with: oneOf(["condition", "health"]),
-      testsWebhook: readTrue,
-      withCommands: readTrue,
-      askBack: readId,
-    }),
-  ],
-  ["LEAVE", objectOf({ type: oneOf(["LEAVE"]) }, { safely: readTrue })],
-  ["GC", objectOf({ type: oneOf(["GC"]) })],
-  ["VERIFY", objectOf({ type: oneOf(["VERIFY"]) })],
-  ["FORGET", objectOf({ type: oneOf(["FORGET"]), member: textUpTo(addressLengthMax) })],
-  [
-    "ROTATE",
-    objectOf({
-      type: oneOf(["ROTATE"]),
-      step: oneOf(["learn", "use", "finish"]),
-      secret: textThat((text) => /^ring\.[\w-]{43}$/.test(text), "a generated secret"),
-    }),
-  ],
-  [
-    "BODY",
-    objectOf(
-      {
-        type: oneOf(["BODY"]),
-        from: readId,
-        to: readId,
-        upload: readLabel,
-        visited: readIds,
-        size: readBodySize,
-      },
-      { label: readDigest, isInParts: readTrue, following: readCount, forPreview: readTrue },
-    ),
-  ],
-  ["FETCH", objectOf({ type: oneOf(["FETCH"]), sha256: readDigest }, { offset: readCount })],
-]);
-
-// Answers.
-
-/**
- * The most names in either list of the answer to a VERIFY: both fit in a frame, even if every byte of
- * every name has to be escaped.
- */
-export const verifyNamesMax = 64;
-
-const fileFields = { item: readName, status: readStatus };
-const fileOptions = {
-  sha256: readDigest,
-  etag: readLabel,
-  contentType: readContentType,
-  modified: readDate,
-  stamp: readStamp,
-  copies: readCount,
-  unstoredAt: readIds,
-  unreached: readUnreached,
-  isNew: readBoolean,
-  replaced: readCount,
-  changed: readChanged,
-  refused: readRefused,
-  madePrivate: listOf(textUpTo(nameBytesMax + 1), changedNamesMax),
-  linkNews: listOf(readError, changedNamesMax),
-  error: readError,
-};
-
-const memberOptions = { id: readId, address: readAddress, error: readError };
-
-/** Names of damaged files. The names themselves may be damaged and invalid. */
-const readDamagedNames = listOf(textUpTo(nameBytesMax), verifyNamesMax);
-
-/** The answer to a successful GET. The file follows as the body. */
-const readFound = objectOf(
-  { type: oneOf(["GET"]), ...fileFields, status: oneOf([200]), size: readBodySize },
-  { ...fileOptions, length: readCount },
-);
-const readNotFound = objectOf({ type: oneOf(["GET"]), ...fileFields }, fileOptions);
-const readGetStatus = objectOf({ status: readStatus });
 
 const readFetched = objectOf(
   { type: oneOf(["FETCH"]), status: oneOf([200]), sha256: readDigest, size: readBodySize },
@@ -507,158 +247,9 @@ const readNotFetched = objectOf(
 );
 const readFetchStatus = objectOf({ status: oneOf([200, 404]) });
 
-/** Reads the answer to a malformed request. */
-const readErrorAnswer: Reader<ErrorAnswer> = objectOf(
-  { type: oneOf(["ERROR"]), status: readStatus, error: readError },
-  { busy: readTrue },
-);
-
 /** Reads the answer to a FETCH. */
 const readFetchAnswer: Reader<FetchAnswer> = (value, at) =>
   readFetchStatus(value, at).status === 200 ? readFetched(value, at) : readNotFetched(value, at);
-
-const answerReaders = new Map<string, Reader<ClientAnswer>>([
-  ...historyAnswers,
-  ...binAnswers,
-  ...pieceAnswers,
-  ["JUDGE", readJudgeAnswer],
-  ["COMPUTER", readComputerAnswer],
-  ["GET", (value, at) => readGetStatus(value, at).status === 200 ? readFound(value, at) : readNotFound(value, at)],
-  ["PUT", objectOf({ type: oneOf(["PUT"]), ...fileFields }, fileOptions)],
-  [
-    "PACK",
-    objectOf(
-      { type: oneOf(["PACK"]), status: readStatus },
-      {
-        files: listOf(
-          objectOf({ sha256: readDigest, contentType: readContentType, modified: readDate }, { isNew: readBoolean }),
-          packedFilesMax,
-        ),
-        error: readError,
-      },
-    ),
-  ],
-  ["DELETE", objectOf({ type: oneOf(["DELETE"]), ...fileFields }, fileOptions)],
-  ["KEEP", objectOf({ type: oneOf(["KEEP"]), ...fileFields }, fileOptions)],
-  ["CHANGE", objectOf({ type: oneOf(["CHANGE"]), ...fileFields }, fileOptions)],
-  ["RESTORE", objectOf({ type: oneOf(["RESTORE"]), ...fileFields }, fileOptions)],
-  ["PURGE", objectOf({ type: oneOf(["PURGE"]), ...fileFields }, fileOptions)],
-  [
-    "LIST",
-    objectOf(
-      { type: oneOf(["LIST"]), status: oneOf([200]), files: readRecords },
-      {
-        next: readName,
-        private: readPlaces,
-        lost: listOf(readDigest, pageRecordsMax),
-        habits: readHabits,
-        readers: readListedReaders,
-        exposed: readPlaces,
-      },
-    ),
-  ],
-  [
-    "WATCH",
-    objectOf(
-      { type: oneOf(["WATCH"]), status: oneOf([200]), files: readRecords, next: textUpTo(64) },
-      { missed: readTrue, digest: readDigest, mirrorDigest: readDigest, listChanges: readCount },
-    ),
-  ],
-  [
-    "STATUS",
-    objectOf(
-      {
-        type: oneOf(["STATUS"]),
-        status: oneOf([200]),
-        version: readLabel,
-        id: readId,
-        address: readAddress,
-        members: readListedMembers,
-        files: readCount,
-        bytes: readCount,
-        digest: readDigest,
-      },
-      {
-        sites: readSites,
-        page: readUrl,
-        readOnly: readTrue,
-        compared: readCount,
-        completeness: objectOf({
-          isComplete: readBoolean,
-          uncompared: readIds,
-          lacking: readCount,
-          collectedUpTo: readStamp,
-        }, { onlyAt: listOf(objectOf({ id: readId, incarnation: readCount, files: readCount }), membersMax) }),
-        condition: readCondition,
-        health: readHealth,
-        commands: listOf(readLabel, runningCommandsMax),
-        certifiedFrom: readCount,
-        certifiedUntil: readCount,
-        undoBytes: readCount,
-        keepMs: readCount,
-        keepAtLeastMs: readCount,
-        changes: readTrue,
-        isPrivate: readTrue,
-        published: listOf(textUpTo(nameBytesMax), publishedMax),
-        withPrivateFlag: listOf(readAddress, membersMax),
-        older: listOf(readAddress, membersMax),
-        keepsPrivate: readTrue,
-        site: textUpTo(nameBytesMax),
-        keepsSite: readTrue,
-        judges: readTrue,
-        namesGains: readTrue,
-        bin: readTrue,
-        hidesTotals: readTrue,
-        pastBytes: objectOf({ versions: readCount, log: readCount }),
-        dropped: objectOf({ versions: readCount, bytes: readCount, lastAt: readCount }, { namesDeleted: readTrue }),
-        namesObjects: readTrue,
-        mirrors: readTrue,
-        packs: readTrue,
-        pieces: readTrue,
-        bodies: readTrue,
-        listsMarked: readTrue,
-        verified: objectOf({ files: readCount, bytes: readCount }),
-        lines: readTrue,
-        outerPage: readUrl,
-        outerSites: readSites,
-        rotates: readTrue,
-        knowsComputers: readTrue,
-        listsAccess: readTrue,
-        expectsBackups: readTrue,
-        deployed: emptyOr(readStamp),
-        lacksSite: readTrue,
-        isPartial: readTrue,
-        mounts: readMounts,
-        mirrorDigest: readDigest,
-      },
-    ),
-  ],
-  ["BODIES", objectOf({ type: oneOf(["BODIES"]), status: oneOf([200]), size: readBodySize, missing: readHashes })],
-  ["LEAVE", objectOf({ type: oneOf(["LEAVE"]), status: readStatus }, memberOptions)],
-  ["FORGET", objectOf({ type: oneOf(["FORGET"]), status: readStatus }, memberOptions)],
-  ["ROTATE", objectOf({ type: oneOf(["ROTATE"]), status: oneOf([200, 409, 503]) }, { error: readError })],
-  [
-    "GC",
-    objectOf({ type: oneOf(["GC"]), status: oneOf([200, 409, 503, 504]) }, { dropped: readCount, error: readError }),
-  ],
-  [
-    "VERIFY",
-    objectOf(
-      { type: oneOf(["VERIFY"]), status: oneOf([200, 503]) },
-      {
-        checked: readCount,
-        damaged: readDamagedNames,
-        damagedCount: readCount,
-        lost: readDamagedNames,
-        lostCount: readCount,
-        missing: readTrue,
-        versions: objectOf({ repaired: readCount, lost: readCount, waiting: readCount, names: readDamagedNames }),
-        error: readError,
-      },
-    ),
-  ],
-  ["ERROR", readErrorAnswer],
-]);
 
 // Decoding.
 
@@ -674,16 +265,28 @@ export function isBetweenServers(message: Incoming): boolean {
 /** A message on a connection that this server has opened. */
 export type Reply = MemberMessage | FetchAnswer | ErrorAnswer;
 
-const incomingReaders: ReadonlyMap<string, Reader<Incoming>> = new Map<string, Reader<Incoming>>([
-  ...requestReaders,
+/** The readers of a table by their types, each of which adds the field `type`. */
+function withTypes<Table extends Readonly<Record<string, Reader<object>>>>(
+  table: Table,
+): readonly [string, Reader<Message<Table>>][] {
+  // The compiler cannot see that the fields come from the reader of this type.
+  return Object.entries(table).map((
+    [type, read],
+  ) => [type, (value, at) => ({ type, ...read(value, at) }) as Message<Table>]);
+}
+
+const incomingReaders = new Map<string, Reader<Incoming>>([
+  ...withTypes({ ...requestReaders, ...transferReaders }),
   ...memberReaders,
 ]);
 
-const replyReaders: ReadonlyMap<string, Reader<Reply>> = new Map<string, Reader<Reply>>([
+const replyReaders = new Map<string, Reader<Reply>>([
   ...memberReaders,
   ["FETCH", readFetchAnswer],
-  ["ERROR", readErrorAnswer],
+  ...withTypes({ ERROR: answerReaders.ERROR }),
 ]);
+
+const clientReaders = new Map<string, Reader<ClientAnswer>>(withTypes(answerReaders));
 
 /**
  * Decodes a message on a connection that another server or a client has opened.
@@ -713,7 +316,7 @@ export function decodeReply(value: JsonObject, size: number | undefined): Reply 
  * @throws {ProtocolError} as {@linkcode decodeIncoming} does.
  */
 export function decodeAnswer(value: JsonObject, size: number | undefined): ClientAnswer {
-  return decode(value, { size, readers: answerReaders });
+  return decode(value, { size, readers: clientReaders });
 }
 
 /**

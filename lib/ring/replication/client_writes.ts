@@ -1,9 +1,9 @@
 /** Turns the PUT or DELETE of a client into a write (`writes.ts`), and its result into the answer. */
+import type { FileAnswer } from "../answer.ts";
 import { type Answer, answerNotFound } from "../effects.ts";
 import { describeFile, type FileRecord } from "../file_record.ts";
 import type { MemberId } from "../membership/member.ts";
 import type { Parts } from "../parts.ts";
-import type { FileAnswer } from "../request.ts";
 import { type Stamp, stampMillis } from "../stamp.ts";
 import type { FileRequest } from "../step.ts";
 import type { ConditionalResult } from "./conditional_writes.ts";

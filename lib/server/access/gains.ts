@@ -12,7 +12,7 @@ import type { Share } from "../../protocol/http_replies.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isHiddenPath } from "../../protocol/records/guest_files.ts";
 import { foldersAbove, isOwnFile, isWithin } from "../../protocol/records/name.ts";
-import { type Gain, gainedNamesMax, gainsMax } from "../../ring/judge_request.ts";
+import { type Gain, gainedNamesMax, gainsMax } from "../../protocol/wire/judge_messages.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { compareStamps } from "../../storage/versions/version_rules.ts";

@@ -5,7 +5,7 @@ import { currentRequester } from "../../files/client_changes.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
-import type { ListedFile } from "../../ring/request.ts";
+import type { ListedFile } from "../../protocol/requests.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import { describeLeftKeys } from "../../status/link_changes.ts";
 

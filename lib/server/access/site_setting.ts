@@ -14,7 +14,7 @@ import {
   siteFolderOf,
 } from "../../protocol/own_files/privacy.ts";
 import { quoteText } from "../../protocol/records/name.ts";
-import type { ListedFile, Privacy } from "../../ring/request.ts";
+import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 
 /** The lines that give an empty ring a site folder. Its marker lets programs and the page find it. */
 export function linesOfSite(site: string): readonly ListedFile[] {

@@ -9,8 +9,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { searchedForms } from "../../files/file_request.ts";
 import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { isOwnFile } from "../../protocol/records/name.ts";
+import type { ClientRequest, StatusAnswer, WatchAnswer } from "../../protocol/requests.ts";
+import { watchMsMax } from "../../protocol/wire/list_messages.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import { type ClientRequest, type StatusAnswer, type WatchAnswer, watchMsMax } from "../../ring/request.ts";
 import type { Activity, RingEvent } from "../../status/traffic/activity.ts";
 import { randomId } from "../../storage/store.ts";
 

@@ -8,9 +8,9 @@
 import type { Files } from "../../files/backend.ts";
 import { isAscii, nameForms, receiveFile, sourceOf } from "../../files/file_request.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
+import type { ListedFile } from "../../protocol/requests.ts";
 import { indexNameOf, legacyNameOf, namesOf, type ObjectName, objectToIndex } from "../../protocol/s3/object_key.ts";
 import { type FileRecord, nameBytesMax } from "../../ring/file_record.ts";
-import type { ListedFile } from "../../ring/request.ts";
 import { logger } from "../../runtime/log.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { Turns } from "../../runtime/turn.ts";

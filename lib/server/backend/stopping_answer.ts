@@ -1,8 +1,9 @@
 /** The answers of a server that is leaving the ring. */
 import type { Files } from "../../files/backend.ts";
+import type { ClientAnswer } from "../../protocol/requests.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
+import { stoppingError } from "../../protocol/wire/control_messages.ts";
 import type { Incoming } from "../../protocol/wire/messages.ts";
-import { type ClientAnswer, stoppingError } from "../../ring/request.ts";
 
 /** The answer to new requests while the server stops. */
 export const stoppingRefusal = { status: 503, error: stoppingError } as const;

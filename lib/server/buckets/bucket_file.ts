@@ -4,8 +4,8 @@ import { type BucketFile, type ClientFile, isInRing } from "../../files/client_f
 import type { NewFile } from "../../files/file_request.ts";
 import { contentTypeOf } from "../../protocol/records/content_type.ts";
 import { factsOf, withFacts } from "../../protocol/records/facts.ts";
+import type { FileAnswer } from "../../protocol/requests.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
-import type { FileAnswer } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { BucketObject, ObjectFields } from "../../storage/bucket/bucket_types.ts";
 

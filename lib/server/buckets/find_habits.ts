@@ -1,6 +1,6 @@
 /** Finds out how a store differs from Amazon S3, with three tiny objects that are deleted afterwards. */
 import { randomUUID } from "node:crypto";
-import type { StoreHabits } from "../../ring/request.ts";
+import type { StoreHabits } from "../../protocol/requests.ts";
 import type { Bucket } from "../../storage/bucket/bucket.ts";
 import { BucketError } from "../../storage/bucket/bucket_error.ts";
 

@@ -15,7 +15,7 @@
  * the page, and then leaves out others. {@linkcode listLevelByLevel} never asks for such a page.
  */
 import { endOf } from "../../files/folder.ts";
-import type { StoreHabits } from "../../ring/request.ts";
+import type { StoreHabits } from "../../protocol/requests.ts";
 import type { BucketObject, ListOptions, ListPage } from "../../storage/bucket/bucket_types.ts";
 import { compareName } from "../../storage/store_rules.ts";
 

@@ -3,8 +3,9 @@
  * A store that has failed for minutes is logged, and is a problem in the status.
  */
 import { MountError } from "../../files/problem.ts";
+import { lostNamesMax } from "../../protocol/health.ts";
 import { quoteText } from "../../protocol/records/name.ts";
-import { type Condition, lostNamesMax } from "../../ring/health_answer.ts";
+import type { Condition } from "../../protocol/requests.ts";
 import { logger } from "../../runtime/log.ts";
 import type { Job } from "../jobs.ts";
 import type { MountedFolder } from "./mounted_folder.ts";

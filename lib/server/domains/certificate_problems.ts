@@ -1,6 +1,6 @@
 /** Finds the names whose certificates need the owner's attention. */
 import { errorLengthMax } from "../../protocol/field.ts";
-import type { CertificateProblem } from "../../ring/health_answer.ts";
+import type { CertificateProblem } from "../../protocol/requests.ts";
 
 /**
  * A certificate should be renewed this long before its end, in milliseconds. If it is valid for a short time only, it

@@ -3,9 +3,9 @@
  * disk or at another server.
  */
 import { nameError, quoteText } from "../../protocol/records/name.ts";
+import type { CollectAnswer, FileAnswer } from "../../protocol/requests.ts";
 import type { EffectOf } from "../../ring/effects.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { CollectAnswer, FileAnswer } from "../../ring/request.ts";
 import type { Elsewhere, FileRequest, RequestId } from "../../ring/step.ts";
 import { internalRefusal } from "../../runtime/internal_errors.ts";
 import { logger } from "../../runtime/log.ts";

@@ -14,9 +14,10 @@ import {
   readName,
   textUpTo,
 } from "../../protocol/field.ts";
+import { lostFilesMax } from "../../protocol/health.ts";
+import type { DroppedFiles, SentLog, SiteLook } from "../../protocol/requests.ts";
 import { readDroppedFiles, readSentLog } from "../../protocol/wire/health_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
-import { type DroppedFiles, lostFilesMax, type SentLog, type SiteLook } from "../../ring/health_answer.ts";
 import { logger } from "../../runtime/log.ts";
 import { ifFound, replaceFile } from "../../storage/system/data_directory.ts";
 import type { Job } from "../jobs.ts";

@@ -1,7 +1,7 @@
 /** Checks the other servers before the bin is emptied (`lib/files/bin/empty_bin.ts`). */
+import type { ErrorAnswer, ListedMember, StatusAnswer } from "../../protocol/requests.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import { isLive } from "../../ring/membership/member.ts";
-import type { ErrorAnswer, ListedMember, StatusAnswer } from "../../ring/request.ts";
 import { logger } from "../../runtime/log.ts";
 import type { Dialler } from "./dialler.ts";
 

@@ -1,7 +1,7 @@
 /** Finds the member that a FORGET names. */
+import type { ListedMember, MemberAnswer } from "../../protocol/requests.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
-import type { ListedMember, MemberAnswer } from "../../ring/request.ts";
 
 /** How many digits of an id a FORGET must have at least, so that it does not match another member by mistake. */
 const idDigitsMin = 4;

@@ -5,8 +5,8 @@
  * one of the others makes progress, and refuses to leave when none does.
  */
 import { setTimeout as delay } from "node:timers/promises";
+import type { ErrorAnswer, StatusAnswer } from "../../protocol/requests.ts";
 import type { Member } from "../../ring/membership/member.ts";
-import type { ErrorAnswer, StatusAnswer } from "../../ring/request.ts";
 import { countText } from "../../runtime/counts.ts";
 import { logger } from "../../runtime/log.ts";
 import { nameOf } from "../../status/problem_words.ts";

@@ -11,11 +11,11 @@
  * The names are saved in `server-names.json` in the data folder: in a ring of two, no other server knows that of a dead one.
  */
 import metadata from "../../../deno.json" with { type: "json" };
+import type { ListedMember } from "../../protocol/requests.ts";
 import { parseFields } from "../../protocol/wire/frame.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
 import { isHidden } from "../../ring/address.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
-import type { ListedMember } from "../../ring/request.ts";
 import { logger } from "../../runtime/log.ts";
 import { ifFound, replaceFile } from "../../storage/system/data_directory.ts";
 import type { Job, Jobs } from "../jobs.ts";

@@ -5,10 +5,10 @@
  * An answer is added as a promise when its request comes. While many answers are due, `add` waits, so the server reads
  * no further requests, and TCP slows down the client (backpressure).
  */
+import type { ClientAnswer } from "../../protocol/requests.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import { encodeAnswer } from "../../protocol/wire/messages.ts";
 import type { FetchAnswer } from "../../ring/message.ts";
-import type { ClientAnswer } from "../../ring/request.ts";
 import type { BodyReader } from "../../storage/store.ts";
 
 /** How many requests of one connection are worked on at the same time. */

@@ -1,9 +1,9 @@
 /**
  * Tells the operator about damage: in the log at once, and for older versions also in the answer to the next VERIFY.
  */
-import { verifyNamesMax } from "../../protocol/wire/messages.ts";
+import type { DamagedVersions } from "../../protocol/requests.ts";
+import { verifyNamesMax } from "../../protocol/wire/control_messages.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { DamagedVersions } from "../../ring/request.ts";
 import { logger } from "../../runtime/log.ts";
 
 /** How many lost files are logged. Their names are remembered, so that they are not logged again at every pass. */

@@ -2,7 +2,7 @@
  * Counts and logs the older versions that were dropped before their time, because files needed the room.
  * A server at its limit drops some again and again, so the lines are summed up.
  */
-import type { DroppedEarly } from "../../ring/status_answer.ts";
+import type { DroppedEarly } from "../../protocol/requests.ts";
 import { logger } from "../../runtime/log.ts";
 import { formatSize } from "../../status/units.ts";
 import type { Store } from "../../storage/store.ts";

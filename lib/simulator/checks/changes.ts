@@ -6,9 +6,9 @@
  * the servers that have missed a change of first files.
  */
 import { decodeList, recordOfListed } from "../../protocol/change_list.ts";
+import type { ListedFile } from "../../protocol/requests.ts";
 import { changeName, type FileRecord } from "../../ring/file_record.ts";
 import { isLive } from "../../ring/membership/member.ts";
-import type { ListedFile } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { isStaged } from "../../storage/versions/version_rules.ts";
 import { isListed } from "../changing_clients.ts";

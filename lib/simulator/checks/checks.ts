@@ -4,11 +4,11 @@
  *
  * The checks know more than any server: the contents of all disks, and all answers to clients.
  */
+import type { FileAnswer } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { compareMember, isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import { firstPosition } from "../../ring/membership/position.ts";
 import type { Circle, Compare, Forward, MemberMessage } from "../../ring/message.ts";
-import type { FileAnswer } from "../../ring/request.ts";
 import type { FileRequest, Input, RecordWrite, SavedRing } from "../../ring/step.ts";
 import { HeardRecords } from "./heard_records.ts";
 import { Circulation, LinkChecks } from "./traffic.ts";

@@ -8,10 +8,10 @@
  * Two clients never hold the same lock at the same time, and a file that is moved under a lock never disappears. This
  * follows from conditional writes, and is checked only while they are guaranteed.
  */
+import type { Replaceable } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { Stamp } from "../../ring/stamp.ts";
-import type { Replaceable } from "../../ring/request.ts";
 import { isLockItem, isLoser } from "../conditional_clients.ts";
 import { assertCheck } from "../failure.ts";
 import type { Process } from "../process.ts";

@@ -4,11 +4,11 @@
  * A server sees only the messages that it sends and receives. To follow a message round the ring, listen to all
  * servers.
  */
+import type { ListedMember } from "../../protocol/requests.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import type { MemberMessage } from "../../ring/message.ts";
-import type { ListedMember } from "../../ring/request.ts";
 import type { CoreBound } from "../../ring/step.ts";
 import { internalErrors } from "../../runtime/internal_errors.ts";
 import { MemberLog } from "./member_log.ts";

@@ -3,7 +3,7 @@
  * with the process.
  */
 import type { MemberChange } from "../../protocol/http_replies.ts";
-import type { ListedMember } from "../../ring/request.ts";
+import type { ListedMember } from "../../protocol/requests.ts";
 
 /** How many changes are kept. */
 const changesMax = 200;

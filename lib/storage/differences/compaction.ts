@@ -11,8 +11,8 @@
  * later.
  */
 import { piecedBytesMin } from "../../protocol/pieces.ts";
+import type { Copy } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { Copy } from "../../ring/request.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { RecordTable, StoredRecord } from "../database/record_table.ts";
 import type { FormatMark } from "../database/schema.ts";

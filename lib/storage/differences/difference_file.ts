@@ -11,7 +11,7 @@
 import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
 import { gapsOf, type ReadRange, readRanges } from "../../protocol/pieces.ts";
-import type { Copy } from "../../ring/request.ts";
+import type { Copy } from "../../protocol/requests.ts";
 import { isUnreadable } from "../system/disk_error.ts";
 import { BodyDamagedError } from "../store.ts";
 

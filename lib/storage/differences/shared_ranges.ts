@@ -1,7 +1,7 @@
 /** Finds the ranges that two bodies have in common, by their pieces (`lib/protocol/pieces.ts`). */
 import { Buffer } from "node:buffer";
 import { Cutter, findCopies } from "../../protocol/pieces.ts";
-import type { ByteRange, Copy, Piece } from "../../ring/request.ts";
+import type { ByteRange, Copy, Piece } from "../../protocol/requests.ts";
 import type { BodyReader } from "../store.ts";
 
 /** How many samples of a body are searched in the base, and their size in bytes. */

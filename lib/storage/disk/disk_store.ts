@@ -6,9 +6,9 @@
  * it. So a crash can only leave bodies without a record. They are removed when the store is opened.
  */
 import { optional } from "../../protocol/field.ts";
+import type { ListedGaps } from "../../protocol/requests.ts";
 import { assert } from "../../ring/assert.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
-import type { ListedGaps } from "../../ring/history_request.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import { type Stamp, stampZero } from "../../ring/stamp.ts";
 import type { SavedRing, StoredRing, WriteOutcome } from "../../ring/step.ts";

@@ -1,8 +1,8 @@
 /** A {@linkcode Store} in memory, for tests and for `ring server --memory`. */
 import { createHash } from "node:crypto";
+import type { ListedGaps } from "../../protocol/requests.ts";
 import { nextTurn } from "../../runtime/turn.ts";
 import { emptySha256, type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
-import type { ListedGaps } from "../../ring/history_request.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import { type Stamp, stampZero } from "../../ring/stamp.ts";
 import type { RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../../ring/step.ts";

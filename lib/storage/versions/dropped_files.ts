@@ -5,8 +5,9 @@
  * still hear of the next disaster. So the problem returns only for another folder, or for far more files in a day than
  * are usual for that folder.
  */
+import { droppedFoldersMax, lostNamesMax } from "../../protocol/health.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
-import { type DroppedFiles, droppedFoldersMax, type DroppedInFolder, lostNamesMax } from "../../ring/health_answer.ts";
+import type { DroppedFiles, DroppedInFolder } from "../../protocol/requests.ts";
 
 const dayMs = 86_400_000;
 

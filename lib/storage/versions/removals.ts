@@ -1,6 +1,6 @@
 /** The reasons for which a store gives up the content of an older version. Each removal names one, and is counted. */
+import type { DroppedFiles } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { DroppedFiles } from "../../ring/health_answer.ts";
 import { withDropped } from "./dropped_files.ts";
 import type { Droppable } from "./version_choice.ts";
 import { isStaged } from "./version_rules.ts";

@@ -4,7 +4,7 @@
  *
  * All times are the ends of versions, in milliseconds since 1970.
  */
-import type { ListedGaps } from "../../ring/history_request.ts";
+import type { ListedGaps } from "../../protocol/requests.ts";
 
 /** How many files with gaps are known by name. Beyond that, the older half counts as a gap of all files. */
 const gapNamesMax = 10_000;

@@ -11,8 +11,8 @@ import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { folderAbove, foldersAbove, headersName, isHeadersFile } from "../../protocol/records/name.ts";
+import type { Privacy } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { Privacy } from "../../ring/request.ts";
 import { readFile as readLocalFile } from "../folder/site_rule_files.ts";
 import { findRecord, readFile } from "../ring_files.ts";
 

@@ -5,8 +5,8 @@
 import type { RingClient } from "../../client/client.ts";
 import { isPublished, privacyLines } from "../../protocol/own_files/privacy.ts";
 import type { Acl } from "../../protocol/records/facts.ts";
+import type { ListedFile, StatusAnswer } from "../../protocol/requests.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
-import type { ListedFile, StatusAnswer } from "../../ring/request.ts";
 import { LocalError } from "../local_error.ts";
 
 /** A request to give places a permission. The empty place is the whole ring. */

@@ -14,7 +14,7 @@ import {
   isWithin,
   quoteText,
 } from "../../protocol/records/name.ts";
-import type { Gain, ReachingKey, Visitors } from "../../ring/request.ts";
+import type { Gain, ReachingKey, Visitors } from "../../protocol/requests.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { commonName } from "../places.ts";

@@ -6,7 +6,7 @@ import { decodeRules } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import { folderAbove, headersName, isHeadersFile, isOwnFile, isWithin } from "../../protocol/records/name.ts";
-import type { Replaceable } from "../../ring/request.ts";
+import type { Replaceable } from "../../protocol/requests.ts";
 import type { Report } from "../report.ts";
 import { readFile } from "../ring_files.ts";
 import { sendAll } from "../send/send.ts";

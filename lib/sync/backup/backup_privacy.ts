@@ -10,8 +10,8 @@
 import { isPublished, isPublishedAlone, linesOfPrivacy, privacyOf } from "../../protocol/own_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
+import type { ListedFile, Privacy, Readers, StatusAnswer } from "../../protocol/requests.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
-import type { ListedFile, Privacy, Readers, StatusAnswer } from "../../ring/request.ts";
 import { stampZero } from "../../ring/stamp.ts";
 import { LocalError } from "../local_error.ts";
 import { namesText } from "../words.ts";

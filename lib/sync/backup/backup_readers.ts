@@ -11,7 +11,7 @@ import { placeOf } from "../../protocol/own_files/own_files.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { foldersAbove, foldersOf, headersName, isHeadersFile, isWithin } from "../../protocol/records/name.ts";
-import type { Readers } from "../../ring/request.ts";
+import type { Readers } from "../../protocol/requests.ts";
 import { sha256Of } from "../../storage/body.ts";
 import { exists } from "../folder/write_file.ts";
 import { type BackedFile, backupListName, readBackupList } from "./backup_list.ts";

@@ -6,8 +6,8 @@ import { ownNames, placeOf, subjectOf } from "../../protocol/own_files/own_files
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { foldersOf, isHeadersFile, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
+import type { Replaceable } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { Replaceable } from "../../ring/request.ts";
 import type { LocalFailure } from "../folder/local_files.ts";
 import { hashFile } from "../folder/read_file.ts";
 import { LocalError, localFailure } from "../local_error.ts";

@@ -13,8 +13,8 @@ import type { ReaderMap } from "../../client/reader_map.ts";
 import { endOf } from "../../files/folder.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
+import type { StatusAnswer } from "../../protocol/requests.ts";
 import { type FileRecord, pageRecordsMax } from "../../ring/file_record.ts";
-import type { StatusAnswer } from "../../ring/request.ts";
 import { listPrivateFolders } from "../public_places.ts";
 import { placesClaimedBy } from "./spared_files.ts";
 

@@ -1,6 +1,6 @@
 /** Exempted files: the lines that exempt the public folder `b/` from the site's password also open its own `b.html`. */
 import { isHeadersFile } from "../../protocol/records/name.ts";
-import type { StatusAnswer, Verdict } from "../../ring/request.ts";
+import type { StatusAnswer, Verdict } from "../../protocol/requests.ts";
 import { declines } from "../../runtime/question.ts";
 import { LocalError } from "../local_error.ts";
 import type { Report } from "../report.ts";

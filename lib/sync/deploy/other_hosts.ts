@@ -6,7 +6,7 @@ import type { ReaderMap } from "../../client/reader_map.ts";
 import { isPublished } from "../../protocol/own_files/privacy.ts";
 import { otherHostNames } from "../../protocol/records/excluded_names.ts";
 import { isWithin, namesText } from "../../protocol/records/name.ts";
-import type { Privacy } from "../../ring/status_answer.ts";
+import type { Privacy } from "../../protocol/requests.ts";
 import type { LocalFiles } from "../folder/local_files.ts";
 import type { Selection } from "../folder/selection.ts";
 import { shellWord } from "../words.ts";

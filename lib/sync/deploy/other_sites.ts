@@ -5,9 +5,9 @@
 import type { Remote } from "../../client/remote.ts";
 import { compareMembers } from "../../client/verification.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
+import type { SiteAddress, StatusAnswer } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { isLive } from "../../ring/membership/member.ts";
-import type { SiteAddress, StatusAnswer } from "../../ring/request.ts";
 import type { LocalFile } from "../folder/local_files.ts";
 import type { Report } from "../report.ts";
 

@@ -3,8 +3,8 @@ import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
 import { partBytesOf } from "../../protocol/own_files/mount.ts";
 import type { ReadRange } from "../../protocol/pieces.ts";
+import type { ByteRange } from "../../protocol/requests.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
-import type { ByteRange } from "../../ring/request.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import { type OpenedFile, SteadyFile } from "./steady_file.ts";
 

@@ -5,7 +5,7 @@ import { Redirects, redirectsName } from "../../files/site/redirects.ts";
 import { installsWorker, isWorkerName } from "../../files/site/service_workers.ts";
 import { headersProblem, headersTooLarge, SiteHeaders } from "../../files/site/site_headers.ts";
 import { headersName, isHeadersFile, quotePath } from "../../protocol/records/name.ts";
-import type { Readers } from "../../ring/request.ts";
+import type { Readers } from "../../protocol/requests.ts";
 import { LocalError } from "../local_error.ts";
 import { sizeText } from "../words.ts";
 import type { LocalFile } from "./local_files.ts";

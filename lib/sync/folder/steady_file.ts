@@ -12,7 +12,7 @@
  */
 import { crc32 } from "node:zlib";
 import { quotePath } from "../../protocol/records/name.ts";
-import type { ByteRange } from "../../ring/request.ts";
+import type { ByteRange } from "../../protocol/requests.ts";
 import { LocalError } from "../local_error.ts";
 
 const blockBytes = 256 * 1024;

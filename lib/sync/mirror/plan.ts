@@ -24,8 +24,8 @@
 import { factOf } from "../../protocol/records/facts.ts";
 import { isMirrorCommand, originOf } from "../../protocol/records/origin.ts";
 import { databaseOf } from "../../protocol/records/sqlite_files.ts";
+import type { Replaceable, Series } from "../../protocol/requests.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
-import type { Replaceable, Series } from "../../ring/request.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 import { isConflict } from "./databases/database_logs.ts";
 

@@ -3,7 +3,7 @@
  */
 import { ChangedError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
-import type { Deploy, StatusAnswer } from "../../ring/request.ts";
+import type { Deploy, StatusAnswer } from "../../protocol/requests.ts";
 import { commonName } from "../places.ts";
 import type { Report } from "../report.ts";
 import { namesText } from "../words.ts";

@@ -7,7 +7,7 @@ import type { Remote } from "../../client/remote.ts";
 import { ruleBytesMax } from "../../files/site/path_table.ts";
 import { likeHeaders } from "../../files/site/site_headers.ts";
 import { optional } from "../../protocol/field.ts";
-import type { CountedFiles, Gain, Verdict } from "../../ring/request.ts";
+import type { CountedFiles, Gain, Verdict } from "../../protocol/requests.ts";
 import { countText } from "../../runtime/counts.ts";
 import { describeGains } from "../../protocol/gain_sentences.ts";
 import { readFile } from "../folder/site_rule_files.ts";

@@ -8,8 +8,8 @@ import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { nameError, quoteText } from "../../protocol/records/name.ts";
+import type { FileAnswer } from "../../protocol/requests.ts";
 import { type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
-import type { FileAnswer } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { bytesOf, findRecord } from "../ring_files.ts";
 

@@ -7,7 +7,7 @@ import type { Remote } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quotePath } from "../../protocol/records/name.ts";
-import type { FileAnswer } from "../../ring/request.ts";
+import type { FileAnswer } from "../../protocol/requests.ts";
 import type { BucketTags } from "../folder/bucket_tags.ts";
 import { BucketHash, hashFile, openFile, type UploadSource } from "../folder/read_file.ts";
 import { localFailure } from "../local_error.ts";

@@ -18,7 +18,7 @@ import {
   type ReadRange,
   readRanges,
 } from "../../protocol/pieces.ts";
-import type { ByteRange, Content, Copy, FileAnswer, OfferAnswer, Piece } from "../../ring/request.ts";
+import type { ByteRange, Content, Copy, FileAnswer, OfferAnswer, Piece } from "../../protocol/requests.ts";
 import { Breaks } from "../breaks.ts";
 import { hostName } from "../host_name.ts";
 import type { Progress } from "../report.ts";

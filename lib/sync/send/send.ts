@@ -14,9 +14,9 @@ import { listedFilesMax, type PreviewFacts } from "../../protocol/change_list.ts
 import { orderChanges } from "../../protocol/change_order.ts";
 import { optional } from "../../protocol/field.ts";
 import { quotePath, quoteText } from "../../protocol/records/name.ts";
+import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../protocol/requests.ts";
 import { SharedTexts } from "../../protocol/wire/shared_texts.ts";
 import { describeAbsence, releasesWithout } from "../../ring/abilities.ts";
-import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../ring/request.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import type { BucketTags } from "../folder/bucket_tags.ts";
 import { LocalError } from "../local_error.ts";

@@ -2,9 +2,9 @@
 import { lineOfRecord, lineOfStep } from "../../protocol/change_list.ts";
 import { optional } from "../../protocol/field.ts";
 import { type Facts, withFacts } from "../../protocol/records/facts.ts";
+import type { FileAnswer, ListedFile, Readers, Replaceable, Series } from "../../protocol/requests.ts";
 import { assert } from "../../ring/assert.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { FileAnswer, ListedFile, Readers, Replaceable, Series } from "../../ring/request.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { LocalFile } from "../folder/local_files.ts";
 import type { UploadSource } from "../folder/read_file.ts";

@@ -1,6 +1,6 @@
 /** Observations of a run, by which lessons judge it. Times are in milliseconds after the start. */
+import type { FileAnswer } from "../../protocol/requests.ts";
 import { isLive } from "../../ring/membership/member.ts";
-import type { FileAnswer } from "../../ring/request.ts";
 import type { Server } from "../../simulator/server.ts";
 import type { Action } from "./action.ts";
 import type { TimedAction } from "./experiment.ts";

@@ -1,8 +1,8 @@
 /** Observes the inputs and effects of each core, and describes them in sentences. */
+import type { FileAnswer } from "../../protocol/requests.ts";
 import { type Member as PageMember, mergeLists } from "../../status/members.ts";
 import type { Member, MemberId } from "../../ring/membership/member.ts";
 import type { MemberMessage } from "../../ring/message.ts";
-import type { FileAnswer } from "../../ring/request.ts";
 import type { Effect, Input } from "../../ring/step.ts";
 import type { Core } from "../../simulator/process.ts";
 import type { World } from "../../simulator/world.ts";

@@ -8,8 +8,8 @@
 import type { ClientFile } from "../../files/client_file.ts";
 import { factsToRestore } from "../../files/history/past_steps.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { ListedFile } from "../../ring/request.ts";
 import { stampZero } from "../../ring/stamp.ts";
 
 /** The versions that S3 shows of these records. Both lists have the newest one first. */

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { perform } from "../../../lib/cli/runner.ts";
 import { connect } from "../../../lib/library/library.ts";
-import { type AccessRow, accessRowsMax } from "../../../lib/ring/computer_request.ts";
+import { type AccessRow, accessRowsMax } from "../../../lib/protocol/wire/computer_messages.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ask, encodeRequest } from "../../web/exchange.ts";
 import { askPage } from "../bin/household.ts";

@@ -2,8 +2,8 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { acceptInvitation } from "../../../lib/client/invitation.ts";
 import { connect } from "../../../lib/library/library.ts";
+import { type Forgotten, secretUsesMax } from "../../../lib/protocol/wire/computer_messages.ts";
 import { parseInvitation } from "../../../lib/protocol/wire/invitation.ts";
-import { type Forgotten, secretUsesMax } from "../../../lib/ring/computer_request.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { ip, untilAlive } from "../../server/ring.ts";
 import { eventually } from "../../support/eventually.ts";

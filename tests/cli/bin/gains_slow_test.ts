@@ -1,7 +1,7 @@
 /** The links and keys that gain files by a move or a restore: in dry runs, commands, mirrors and the page's routes. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import type { Gain } from "../../../lib/ring/request.ts";
+import type { Gain } from "../../../lib/protocol/requests.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";

@@ -3,7 +3,7 @@ import { printLastLines } from "../../../lib/cli/files/last_lines.ts";
 import { previewUrls } from "../../../lib/cli/files/publish.ts";
 import { refusal } from "../../../lib/client/answer.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
-import type { SiteAddress } from "../../../lib/ring/request.ts";
+import type { SiteAddress } from "../../../lib/protocol/requests.ts";
 import { canUndo, commonName, urlOf } from "../../../lib/sync/places.ts";
 import { testAsOwner } from "../owner.ts";
 

@@ -1,7 +1,7 @@
 /** The lines of `ring log`. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { describeCommand, foldRepeats } from "../../../lib/cli/history/log.ts";
-import type { LoggedCommand } from "../../../lib/ring/request.ts";
+import type { LoggedCommand } from "../../../lib/protocol/requests.ts";
 import { testAsOwner } from "../owner.ts";
 
 function commandOf(id: string, name: string): LoggedCommand {

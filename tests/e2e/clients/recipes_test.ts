@@ -1,7 +1,7 @@
 /** Types the recipes of the manual in one ring, with the real programs, and then looks at the ring as a stranger. */
 import { assert, assertEquals } from "@std/assert";
+import type { AccessRow } from "../../../lib/protocol/requests.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import type { AccessRow } from "../../../lib/ring/computer_request.ts";
 import { readPage } from "../../support/manual_pages.ts";
 import { type Machine, ringCommand, type ServerProcess, waitForRing, withCodeCache } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";

@@ -1,6 +1,6 @@
 /** `ring undo`, `restore`, `log`, `versions` and `purge` on real servers, one of which is killed and comes back. */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
-import type { ClientAnswer } from "../../../lib/ring/request.ts";
+import type { ClientAnswer } from "../../../lib/protocol/requests.ts";
 import { answering, withServer } from "../../client/fake_server.ts";
 import { getText, listNames, putText } from "../direct_client.ts";
 import { type ServerProcess, waitForRing, withoutPlace } from "../ring_process.ts";

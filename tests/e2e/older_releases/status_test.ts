@@ -1,7 +1,7 @@
 /** The status in a ring with older servers: it claims nothing that those cannot know. */
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { Remote } from "../../../lib/client/remote.ts";
-import type { Health } from "../../../lib/ring/health_answer.ts";
+import type { Health } from "../../../lib/protocol/requests.ts";
 import { reportInstallation } from "../../../lib/sync/backup/backup_report.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type ServerProcess, waitForRing } from "../ring_process.ts";

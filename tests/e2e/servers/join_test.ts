@@ -1,8 +1,8 @@
 /** Servers that join a ring with large or many files. */
 import { assert, assertEquals } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
+import type { StatusAnswer } from "../../../lib/protocol/requests.ts";
 import { pageRecordsMax } from "../../../lib/ring/file_record.ts";
-import type { StatusAnswer } from "../../../lib/ring/request.ts";
 import { eventually } from "../../support/eventually.ts";
 import { residentMiB } from "../process_cost.ts";
 import { ringCommand, type ServerProcess } from "../ring_process.ts";

@@ -1,8 +1,8 @@
 /** A machine: a folder, a network that may fail, a clock of its own, and a mirror that may be running. */
 import { resolve } from "node:path";
 import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts";
+import type { ClientRequest } from "../../../lib/protocol/requests.ts";
 import type { Secret } from "../../../lib/protocol/wire/secret.ts";
-import type { ClientRequest } from "../../../lib/ring/request.ts";
 import type { Exception } from "../exceptions.ts";
 import { type Content, foldersOf } from "../names.ts";
 import { Folder, ignoreFile, stateFolder, twinOf } from "./folder.ts";

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
+import { verifyNamesMax } from "../../../lib/protocol/wire/control_messages.ts";
 import { FrameDecoder, isJsonObject, type JsonObject } from "../../../lib/protocol/wire/frame.ts";
 import {
   decodeAnswer,
@@ -7,7 +8,6 @@ import {
   encodeAnswer,
   encodeMessage,
   encodeRequest,
-  verifyNamesMax,
   withBody,
 } from "../../../lib/protocol/wire/messages.ts";
 import { ProtocolError } from "../../../lib/protocol/wire/protocol_error.ts";

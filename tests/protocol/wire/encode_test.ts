@@ -1,5 +1,6 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { errorLengthMax } from "../../../lib/protocol/field.ts";
+import { verifyNamesMax } from "../../../lib/protocol/wire/control_messages.ts";
 import { frameBytesMax, FrameDecoder } from "../../../lib/protocol/wire/frame.ts";
 import {
   decodeAnswer,
@@ -8,7 +9,6 @@ import {
   encodeAnswer,
   encodeMessage,
   encodeRequest,
-  verifyNamesMax,
 } from "../../../lib/protocol/wire/messages.ts";
 import { InvariantError } from "../../../lib/ring/assert.ts";
 import { inlineBytesMax, nameBytesMax, pageRecordsMax } from "../../../lib/ring/file_record.ts";

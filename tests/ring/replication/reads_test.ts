@@ -1,7 +1,7 @@
 import { assert, assertEquals } from "@std/assert";
+import type { FileAnswer } from "../../../lib/protocol/requests.ts";
 import { resendMs } from "../../../lib/ring/circulation/broadcasts.ts";
 import { findTimeoutMs, lookUpsPerSecond, TokenBucket } from "../../../lib/ring/replication/reads.ts";
-import type { FileAnswer } from "../../../lib/ring/request.ts";
 import { envelope, inRing, inRingWith, last, Server } from "../harness.ts";
 import {
   addressOf,

@@ -2,7 +2,7 @@
  * Mounted folders in stores that differ from Amazon S3: in their mocks, or with `deno task stores` in the real ones.
  */
 import { assertEquals, assertMatch } from "@std/assert";
-import type { StoreHabits } from "../../../lib/ring/request.ts";
+import type { StoreHabits } from "../../../lib/protocol/requests.ts";
 import { listKeys } from "../../../lib/server/buckets/key_order.ts";
 import { Random } from "../../../lib/simulator/random.ts";
 import { Bucket } from "../../../lib/storage/bucket/bucket.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { createHash } from "node:crypto";
 import { globSync } from "node:fs";
 import { RingClient } from "../../../lib/client/client.ts";
-import type { Problem } from "../../../lib/ring/health_answer.ts";
+import type { Problem } from "../../../lib/protocol/requests.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { askDomains } from "../../../lib/sync/access/no_site_folder/site_survey.ts";

@@ -2,8 +2,8 @@
 import { assertEquals } from "@std/assert";
 import { OwnFiles } from "../../../lib/files/own_files.ts";
 import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import type { Condition } from "../../../lib/protocol/requests.ts";
 import { hideAddress } from "../../../lib/ring/address.ts";
-import type { Condition } from "../../../lib/ring/health_answer.ts";
 import type { Member } from "../../../lib/ring/membership/member.ts";
 import { HealthNotes } from "../../../lib/server/health/health_notes.ts";
 import { SiteLooks } from "../../../lib/server/health/site_looks.ts";

@@ -1,6 +1,6 @@
 /** Servers that were away, or are new, get the versions that other servers have kept. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import type { EndedVersion } from "../../../lib/ring/request.ts";
+import type { EndedVersion } from "../../../lib/protocol/requests.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
 import { MissedVersions } from "../../../lib/server/repair/missed_versions.ts";
 import { startServer } from "../../../lib/server/server.ts";

@@ -1,7 +1,7 @@
 /** The log of changes of the other servers. */
 import { assertEquals } from "@std/assert";
+import type { ListedMember } from "../../../lib/protocol/requests.ts";
 import { MemberLog } from "../../../lib/status/traffic/member_log.ts";
-import type { ListedMember } from "../../../lib/ring/request.ts";
 
 /** A list of servers with these states. `full` is no status, but a separate field. */
 function list(states: Readonly<Record<string, ListedMember["status"] | "full">>): ListedMember[] {

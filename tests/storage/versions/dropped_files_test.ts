@@ -1,6 +1,6 @@
 /** When dropped last copies are news for an owner who dismisses each problem. */
 import { assertEquals } from "@std/assert";
-import type { DroppedFiles } from "../../../lib/ring/health_answer.ts";
+import type { DroppedFiles } from "../../../lib/protocol/requests.ts";
 import { acceptDropped, withDropped } from "../../../lib/storage/versions/dropped_files.ts";
 
 const many = (count: number, start: string) => Array.from({ length: count }, (_, n) => start + n);

@@ -4,8 +4,8 @@
  */
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import { withFacts } from "../../../lib/protocol/records/facts.ts";
+import type { Series } from "../../../lib/protocol/requests.ts";
 import { emptySha256, type FileRecord } from "../../../lib/ring/file_record.ts";
-import type { Series } from "../../../lib/ring/request.ts";
 import { Random } from "../../../lib/simulator/random.ts";
 import { isConflict } from "../../../lib/sync/mirror/databases/database_logs.ts";
 import { type Entry, type Plan, planMirror, type Step } from "../../../lib/sync/mirror/plan.ts";

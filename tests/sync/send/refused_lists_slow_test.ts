@@ -2,8 +2,8 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { CommandContext } from "../../../lib/cli/context.ts";
 import { ChangedError, RefusedError, RingError } from "../../../lib/client/ring_error.ts";
 import { listedFilesMax } from "../../../lib/protocol/change_list.ts";
+import type { FileAnswer, ListedFile } from "../../../lib/protocol/requests.ts";
 import { changeName } from "../../../lib/ring/file_record.ts";
-import type { FileAnswer, ListedFile } from "../../../lib/ring/request.ts";
 import { LeftOutError, type Mode, type Result, send } from "../../../lib/sync/send/send.ts";
 
 /** A fake ring in which others have changed some files, and which refuses others. */

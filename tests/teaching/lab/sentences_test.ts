@@ -1,9 +1,9 @@
 /** Descriptions of changes in the list of servers. */
 import { assertEquals } from "@std/assert";
+import type { ListedMember } from "../../../lib/protocol/requests.ts";
 import { describeChange, neighbour } from "../../../lib/teaching/lab/sentences.ts";
 import { isLive } from "../../../lib/status/members.ts";
 import type { Member } from "../../../lib/ring/membership/member.ts";
-import type { ListedMember } from "../../../lib/ring/request.ts";
 
 /** Three servers on a circle: 4043, 4044, 4045. */
 const circle: readonly Member[] = ["00", "40", "80"].map((position, index) => ({

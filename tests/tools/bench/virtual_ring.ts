@@ -2,12 +2,12 @@
  * A ring of real cores (`lib/ring/`) in virtual time, in which only hops and syncs take time. All messages take the
  * same time, and so do all writes to a disk. Nothing fails.
  */
+import type { FileAnswer } from "../../../lib/protocol/requests.ts";
 import type { Address } from "../../../lib/ring/address.ts";
 import { assert } from "../../../lib/ring/assert.ts";
 import type { Member } from "../../../lib/ring/membership/member.ts";
 import type { MemberMessage } from "../../../lib/ring/message.ts";
 import { Node } from "../../../lib/ring/node.ts";
-import type { FileAnswer } from "../../../lib/ring/request.ts";
 import { stampZero } from "../../../lib/ring/stamp.ts";
 import type { Effect, FileRequest, Input } from "../../../lib/ring/step.ts";
 import { EventQueue } from "../../../lib/simulator/event_queue.ts";

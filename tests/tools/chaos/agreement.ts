@@ -1,6 +1,6 @@
 /** Compares the STATUS answers of servers. */
+import type { StatusAnswer } from "../../../lib/protocol/requests.ts";
 import { isLive, type Member } from "../../../lib/ring/membership/member.ts";
-import type { StatusAnswer } from "../../../lib/ring/request.ts";
 
 /** Whether each of these servers reports exactly the servers at `addresses` as alive, in the same order. */
 export function areOneCircle(statuses: readonly StatusAnswer[], addresses: readonly string[]): boolean {

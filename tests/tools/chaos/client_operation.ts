@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import type { RingClient } from "../../../lib/client/client.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
-import type { FileAnswer, ListedFile } from "../../../lib/ring/request.ts";
+import type { FileAnswer, ListedFile } from "../../../lib/protocol/requests.ts";
 import type { History, Operation, Outcome } from "./history.ts";
 
 /** A client's request for one file. */

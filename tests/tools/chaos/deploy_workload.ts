@@ -5,7 +5,7 @@
  */
 import { RingClient, type SmallFile } from "../../../lib/client/client.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
-import type { ListedFile } from "../../../lib/ring/request.ts";
+import type { ListedFile } from "../../../lib/protocol/requests.ts";
 import { Random } from "../../../lib/simulator/random.ts";
 import { perform, performChange } from "./client_operation.ts";
 import { pause } from "./pause.ts";

@@ -1,8 +1,8 @@
 /** Tests that the final checks find each kind of error, with fake servers whose files the test chooses. */
 import { assertEquals } from "@std/assert";
 import { createHash } from "node:crypto";
+import type { ClientAnswer } from "../../../lib/protocol/requests.ts";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
-import type { ClientAnswer } from "../../../lib/ring/request.ts";
 import { answering, type Script, withServer } from "../../client/fake_server.ts";
 import { needs } from "../../support/permission.ts";
 import { checkFiles } from "./final_checks.ts";

@@ -1,9 +1,9 @@
 /** Polls the status of all servers, and measures the memory and open files of their processes. */
 import { type ConnectOptions, RingClient } from "../../../lib/client/client.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
+import type { StatusAnswer } from "../../../lib/protocol/requests.ts";
 import type { Credentials } from "../../../lib/protocol/wire/credentials.ts";
 import { isLive, type Member } from "../../../lib/ring/membership/member.ts";
-import type { StatusAnswer } from "../../../lib/ring/request.ts";
 import { areOneCircle, holdTheSame, turned } from "./agreement.ts";
 import { pause } from "./pause.ts";
 import type { ServerProcess } from "./server_process.ts";

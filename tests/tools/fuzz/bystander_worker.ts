@@ -8,7 +8,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { RingClient } from "../../../lib/client/client.ts";
-import type { FileAnswer } from "../../../lib/ring/request.ts";
+import type { FileAnswer } from "../../../lib/protocol/requests.ts";
 import type { Stamp } from "../../../lib/ring/stamp.ts";
 import { Random } from "../../../lib/simulator/random.ts";
 import type { BystanderResult, BystanderTask } from "./bystander.ts";

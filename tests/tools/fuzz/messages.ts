@@ -5,6 +5,7 @@
  * server, and come from a member that it knows. A campaign needs more than ten thousand messages per second, so this
  * code draws few random numbers, and repeats long texts.
  */
+import type { ClientAnswer, ClientRequest } from "../../../lib/protocol/requests.ts";
 import {
   bucketCount,
   bucketDigits,
@@ -22,7 +23,6 @@ import {
   type FetchMessage,
   type MemberMessage,
 } from "../../../lib/ring/message.ts";
-import { type ClientAnswer, type ClientRequest } from "../../../lib/ring/request.ts";
 import type { Random } from "../../../lib/simulator/random.ts";
 
 /** Servers, addresses and file names that random messages refer to. */

@@ -1,7 +1,7 @@
 /** The target: a ring of three server processes with data on disk and web fronts. */
 import { RingClient } from "../../../lib/client/client.ts";
+import type { StatusAnswer } from "../../../lib/protocol/requests.ts";
 import { isLive, type Member } from "../../../lib/ring/membership/member.ts";
-import type { StatusAnswer } from "../../../lib/ring/request.ts";
 import { ServerChild } from "../../server/child.ts";
 import { eventually } from "../../support/eventually.ts";
 import { readProc } from "../../support/proc.ts";

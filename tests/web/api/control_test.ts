@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { gunzipSync } from "node:zlib";
+import type { StatusAnswer } from "../../../lib/protocol/requests.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import type { StatusAnswer } from "../../../lib/ring/request.ts";
 import { needs } from "../../support/permission.ts";
 import type { FakeBackend } from "../fake_backend.ts";
 import { openSite } from "../open_site.ts";

@@ -1,6 +1,6 @@
 /** Reads metrics as strictly as Prometheus does. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { problemKinds } from "../../../lib/ring/health_answer.ts";
+import { problemKinds } from "../../../lib/protocol/health.ts";
 import type { MemberMessage } from "../../../lib/ring/message.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { openSite } from "../open_site.ts";

@@ -1,7 +1,7 @@
 /** Tells the owner what a plan of `ring site` does, and what needs a change afterwards. */
 import { foldersOf, isWithin, quotePath, quoteText, topOf } from "../../../protocol/records/name.ts";
 import { deployDepthOf } from "../../../protocol/records/origin.ts";
-import type { StatusAnswer } from "../../../ring/request.ts";
+import type { StatusAnswer } from "../../../protocol/requests.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { namesText, shellWord } from "../../words.ts";
 import { findProgramData, type RingSurvey, type SitePlan, type SurveyedFile } from "./site_plan.ts";

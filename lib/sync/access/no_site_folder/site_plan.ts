@@ -33,8 +33,8 @@ import {
 } from "../../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../../protocol/records/origin.ts";
 import { hasStateName, repositoryOf, repositoryParts } from "../../../protocol/records/program_files.ts";
+import type { ListedFile, Privacy, ReachingKey, SiteAddress, Visitors } from "../../../protocol/requests.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
-import type { ListedFile, Privacy, ReachingKey, SiteAddress, Visitors } from "../../../ring/request.ts";
 import { numberText } from "../../../runtime/counts.ts";
 import { privateFoldersOf } from "../../public_places.ts";
 import { namesText, shellWord } from "../../words.ts";

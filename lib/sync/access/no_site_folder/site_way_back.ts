@@ -4,8 +4,8 @@ import { isClosing, markerLine } from "../../../protocol/own_files/marker.ts";
 import { isPublished, siteNameOf } from "../../../protocol/own_files/privacy.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
 import { topOf } from "../../../protocol/records/name.ts";
+import type { Privacy } from "../../../protocol/requests.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
-import type { Privacy } from "../../../ring/request.ts";
 import { factsChangeOf, type Step, stepOfLine } from "../../send/step.ts";
 import { folderOfMarker, type RingSurvey } from "./site_plan.ts";
 

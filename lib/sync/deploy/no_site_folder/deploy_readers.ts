@@ -8,8 +8,8 @@
 import type { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
 import { folderAbove, isWithin } from "../../../protocol/records/name.ts";
+import type { StatusAnswer } from "../../../protocol/requests.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
-import type { StatusAnswer } from "../../../ring/status_answer.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { addMounted, askReaders, type ReadersQuestion, ruledFolders } from "../../access/readers_report.ts";
 import type { LocalFile, LocalFiles } from "../../folder/local_files.ts";

@@ -1,8 +1,8 @@
 /** The questions that a forecast leads to. */
 import type { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
+import type { ListedFile } from "../../../protocol/requests.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
-import type { ListedFile } from "../../../ring/request.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { declines } from "../../../runtime/question.ts";
 import { LocalError } from "../../local_error.ts";

@@ -6,7 +6,7 @@
  */
 import type { RingClient } from "../../../client/client.ts";
 import { PatchError } from "../../../protocol/pieces.ts";
-import type { ByteRange, Content } from "../../../ring/request.ts";
+import type { ByteRange, Content } from "../../../protocol/requests.ts";
 import { blockBytes } from "../../../storage/bodies/block_checksums.ts";
 import type { Contents, MirrorParts } from "../note/bookkeeping.ts";
 import { findFormerVersions } from "../observe/former_names.ts";

@@ -9,7 +9,7 @@
  */
 import { DatabaseSync, type SQLOutputValue, type StatementSync } from "node:sqlite";
 import { foldersOf } from "../../../protocol/records/name.ts";
-import type { Series } from "../../../ring/request.ts";
+import type { Series } from "../../../protocol/requests.ts";
 import type { Stamp } from "../../../ring/stamp.ts";
 import { ifFound } from "../../../storage/system/data_directory.ts";
 

@@ -8,7 +8,7 @@ import {
   type MirrorList,
 } from "../../../protocol/own_files/mirror_list.ts";
 import { ownNames } from "../../../protocol/own_files/own_files.ts";
-import type { StatusAnswer } from "../../../ring/request.ts";
+import type { StatusAnswer } from "../../../protocol/requests.ts";
 import { readText } from "../../ring_files.ts";
 
 /** The list is empty for a client with a key, and at a server that lacks files: that would wait for the others. */

@@ -2,7 +2,7 @@
 import { basename } from "node:path";
 import { NoRoomError } from "../../../client/ring_error.ts";
 import { quoteText } from "../../../protocol/records/name.ts";
-import type { MirrorEvent } from "../../../ring/request.ts";
+import type { MirrorEvent } from "../../../protocol/requests.ts";
 import { BoundedMap } from "../../../runtime/bounded_map.ts";
 import type { Clock } from "../../../runtime/clock.ts";
 import { countText } from "../../../runtime/counts.ts";

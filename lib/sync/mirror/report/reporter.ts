@@ -13,7 +13,7 @@ import {
   splitEvents,
   stuckNamedMax,
 } from "../../../protocol/own_files/mirror_list.ts";
-import type { MirrorEvent, MirrorReport } from "../../../ring/request.ts";
+import type { MirrorEvent, MirrorReport } from "../../../protocol/requests.ts";
 import { hostName } from "../../host_name.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import type { UnsentFiles } from "./unsent_files.ts";

@@ -9,7 +9,7 @@
 import { fitText } from "../../../protocol/own_files/mirror_list.ts";
 import { isForNewFiles } from "../../../protocol/records/excluded_names.ts";
 import { databaseOf } from "../../../protocol/records/sqlite_files.ts";
-import type { MirrorReport } from "../../../ring/request.ts";
+import type { MirrorReport } from "../../../protocol/requests.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { Turns } from "../../../runtime/turn.ts";
 import { ignoreFileName } from "../../folder/excluded_files.ts";

@@ -7,9 +7,9 @@
  */
 import type { RingClient } from "../../../client/client.ts";
 import { quotePath } from "../../../protocol/records/name.ts";
+import type { StatusAnswer } from "../../../protocol/requests.ts";
 import type { Address } from "../../../ring/address.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
-import type { StatusAnswer } from "../../../ring/request.ts";
 import { LocalError } from "../../local_error.ts";
 import type { MirrorState } from "../note/state.ts";
 import { findVersion } from "../observe/ring_versions.ts";

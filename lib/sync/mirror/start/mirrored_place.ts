@@ -14,7 +14,7 @@ import type { Remote } from "../../../client/remote.ts";
 import { RingError } from "../../../client/ring_error.ts";
 import { markerLine } from "../../../protocol/own_files/marker.ts";
 import { isOwnFile, nameError, quotePath } from "../../../protocol/records/name.ts";
-import type { StatusAnswer, Visitors } from "../../../ring/request.ts";
+import type { StatusAnswer, Visitors } from "../../../protocol/requests.ts";
 import { reportKeys } from "../../access/readers_report.ts";
 import { isInSite } from "../../deploy/spared_files.ts";
 import { LocalError } from "../../local_error.ts";

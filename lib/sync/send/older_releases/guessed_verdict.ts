@@ -3,7 +3,7 @@ import { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
 import { isPublished } from "../../../protocol/own_files/privacy.ts";
 import { folderAbove, isWithin } from "../../../protocol/records/name.ts";
-import type { StatusAnswer, Verdict } from "../../../ring/request.ts";
+import type { StatusAnswer, Verdict } from "../../../protocol/requests.ts";
 import { commonName } from "../../places.ts";
 import type { Step } from "../step.ts";
 

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { disclosuresMax } from "../../../../lib/protocol/wire/computer_messages.ts";
 import { Secret } from "../../../../lib/protocol/wire/secret.ts";
-import { disclosuresMax } from "../../../../lib/ring/computer_request.ts";
 import { Disclosures } from "../../../../lib/server/access/computers/disclosures.ts";
 import { Dialler } from "../../../../lib/server/peers/dialler.ts";
 import { RingSecrets } from "../../../../lib/server/peers/ring_secrets.ts";

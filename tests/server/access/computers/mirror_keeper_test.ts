@@ -12,7 +12,7 @@ import {
   readMirrorReport,
 } from "../../../../lib/protocol/own_files/mirror_list.ts";
 import { ownNames } from "../../../../lib/protocol/own_files/own_files.ts";
-import type { MirrorReport } from "../../../../lib/ring/request.ts";
+import type { MirrorReport } from "../../../../lib/protocol/requests.ts";
 import { hostName } from "../../../../lib/sync/host_name.ts";
 import { readText } from "../../../../lib/sync/ring_files.ts";
 import { type Owner, testWithoutSite } from "../../../cli/owner.ts";

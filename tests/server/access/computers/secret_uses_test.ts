@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
+import { secretUsesMax } from "../../../../lib/protocol/wire/computer_messages.ts";
 import { Secret } from "../../../../lib/protocol/wire/secret.ts";
-import { secretUsesMax } from "../../../../lib/ring/computer_request.ts";
 import type { Disclosures } from "../../../../lib/server/access/computers/disclosures.ts";
 import { SecretUses } from "../../../../lib/server/access/computers/secret_uses.ts";
 import type { Driver } from "../../../../lib/server/driver/driver.ts";

@@ -3,8 +3,8 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { RingClient } from "../../../../lib/client/client.ts";
 import { ChangedError, RingError } from "../../../../lib/client/ring_error.ts";
 import { encodeList, recordOfListed } from "../../../../lib/protocol/change_list.ts";
+import type { ListedFile } from "../../../../lib/protocol/requests.ts";
 import { changeName, inlineBytesMax, packedFilesMax } from "../../../../lib/ring/file_record.ts";
-import type { ListedFile } from "../../../../lib/ring/request.ts";
 import { openDiskStore } from "../../../../lib/storage/disk/open_disk_store.ts";
 import { putStaged } from "../../../storage/change_suite.ts";
 import { bytesOf, inline, recordOf } from "../../../storage/sample.ts";

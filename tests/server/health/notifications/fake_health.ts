@@ -1,5 +1,5 @@
 /** The health for a notifier without a server. */
-import type { AlarmState, Health } from "../../../../lib/ring/health_answer.ts";
+import type { AlarmState, Health } from "../../../../lib/protocol/requests.ts";
 import type { NotifierOptions } from "../../../../lib/server/health/notifications/notifier.ts";
 
 /** A watch that calls `find` and `others` at each look, and always seems to have news. */

@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { OwnFiles } from "../../../../lib/files/own_files.ts";
 import { ownNames } from "../../../../lib/protocol/own_files/own_files.ts";
-import type { ListedMember } from "../../../../lib/ring/request.ts";
+import type { ListedMember } from "../../../../lib/protocol/requests.ts";
 import { configureLog } from "../../../../lib/runtime/log.ts";
 import { HealthNotes } from "../../../../lib/server/health/health_notes.ts";
 import { Jobs } from "../../../../lib/server/jobs.ts";

@@ -1,6 +1,7 @@
 /** The log of sent problems, also beside older releases. */
 import { assert, assertEquals } from "@std/assert";
-import { sentEntriesMax, type SentLog } from "../../../../lib/ring/health_answer.ts";
+import { sentEntriesMax } from "../../../../lib/protocol/health.ts";
+import type { SentLog } from "../../../../lib/protocol/requests.ts";
 import {
   fieldsWith,
   logIn,

@@ -1,8 +1,8 @@
 /** The servers of the bad day: one on a rented machine with a small disk, and two in homes behind thin lines. */
 import { randomBytes } from "node:crypto";
 import { RingClient } from "../../../../lib/client/client.ts";
+import type { StatusAnswer } from "../../../../lib/protocol/requests.ts";
 import { Secret } from "../../../../lib/protocol/wire/secret.ts";
-import type { StatusAnswer } from "../../../../lib/ring/status_answer.ts";
 import { type Machine, ringCommand, type ServerProcess, withCodeCache } from "../../../e2e/ring_process.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { DataDisk } from "../../chaos/data_disk.ts";
