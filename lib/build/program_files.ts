@@ -11,8 +11,7 @@ import { bundleProgram } from "./run_deno.ts";
 /** Files by their names, which need no quotes in a shell. They are in one folder, and Deno runs `start.js`. */
 export type ProgramFiles = ReadonlyMap<string, Uint8Array<ArrayBuffer>>;
 
-/** Not `main.ts`, whose `await` at the top level cannot be in a script. */
-const main = fileURLToPath(new URL("../cli/runner.ts", import.meta.url));
+const main = fileURLToPath(new URL("../../main.ts", import.meta.url));
 
 /**
  * Makes the files of `ring`.

@@ -59,8 +59,14 @@ export interface BundleOptions {
   readonly importMap?: string;
 }
 
-/** The commands that a client leaves out, as `lib/cli/commands.ts` imports them. */
-const serverModules = ["./server/server.ts", "./service/upgrade.ts", "./teaching/lab.ts", "./teaching/grade.ts"];
+/** The commands that a client leaves out, as `lib/cli/commands.ts` and `main.ts` import them. */
+const serverModules = [
+  "./server/server.ts",
+  "./lib/cli/server/server.ts",
+  "./service/upgrade.ts",
+  "./teaching/lab.ts",
+  "./teaching/grade.ts",
+];
 
 /**
  * The folder of a module outside the project, such as `../../home/ada/.cache/deno/npm/registry.npmjs.org/`. A bundle

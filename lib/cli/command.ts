@@ -60,8 +60,6 @@ export interface Command<Options = GivenFlags> {
   reconnects?(options: Options): boolean;
   /** The commands that a second word chooses, such as `add` in `ring key add`. */
   readonly subcommands?: Readonly<Record<string, Command<unknown>>>;
-  /** Runs before its arguments are read. */
-  setUp?(args: readonly string[]): void;
   /** Returns the arguments to parse, if it passes others on to another program. `read` gets all of them. */
   ownArgs?(args: readonly string[]): readonly string[];
   /** Returns the call of another command, if these arguments stand for one. */

@@ -5,6 +5,7 @@
  * To add a command, add a row, and a file that exports its `Command` (`command.ts`). `members/gc.ts` is a short
  * example.
  */
+import { assert } from "../ring/assert.ts";
 import type { Row } from "./command.ts";
 
 /** The commands, grouped by what people want to do. The most common ones come first. */
@@ -201,3 +202,10 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
 
 /** All commands, in the order of the help. */
 export const commands: readonly Row[] = Object.values(commandGroups).flat();
+
+/** The row of a command that is known to exist. */
+export function rowOf(name: "server" | "client"): Row {
+  const row = commands.find((row) => row.name === name);
+  assert(row !== undefined, `the table has the command ${name}`);
+  return row;
+}

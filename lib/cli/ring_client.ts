@@ -3,10 +3,12 @@
  * `ring client --put a` calls `ring put` with the argument `a`. The two lists below are complete: new commands and
  * flags are not added to them.
  */
-import { type Call, callOf, type Command, type Parsing, type Row, tableOf } from "./command.ts";
-import { UsageError } from "./errors.ts";
+import { type Call, callOf, type Command, parseCall, type Parsing, type Row, tableOf } from "./command.ts";
+import { rowOf } from "./commands.ts";
+import { type ExitCode, UsageError } from "./errors.ts";
 import { uploadNote } from "./flags/common_flags.ts";
 import { type Flag, type FlagGroup, type GivenFlags, parseFlags } from "./flags/parse_flags.ts";
+import { beginCommand, runCall } from "./runner.ts";
 
 /** The commands that are also flags. */
 const actions = [
@@ -35,7 +37,21 @@ const details: Readonly<Record<string, readonly string[]>> = {
   "locks": ["list"],
 };
 
-/** `ring client`. */
+/** Runs `ring client` with these arguments, and returns its exit code. */
+export async function runClient(args: readonly string[]): Promise<ExitCode> {
+  return await runCall(await parseClient(args, beginCommand()));
+}
+
+/**
+ * Reads the arguments of `ring client`. Without an action, it prints its own help, or the error.
+ *
+ * @throws {UsageError} if they are not valid.
+ */
+export async function parseClient(args: readonly string[], parsing: Parsing): Promise<Call> {
+  return await findAction(args, parsing) ?? await parseCall(rowOf("client"), args, parsing);
+}
+
+/** The flags and the help of `ring client`. */
 export const clientCommand: Command<never> = {
   headline: "ring client: the commands for the files and servers of a ring, as flags",
   usage: `\
@@ -47,7 +63,6 @@ its name, as \`ring put site/\` does.
 `,
   notes: uploadNote,
   groups: async (commands) => groupsOf(await loadActions(actions, commands)),
-  rewrite,
   read() {
     throw new UsageError(`Say what to do: ${actions.map((name) => `--${name}`).join(", ")}`, "ring client");
   },
@@ -56,8 +71,8 @@ its name, as \`ring put site/\` does.
 
 type Action = Row & { readonly command: Command<unknown> };
 
-/** The call of the command that a flag names. Without one, `ring client` itself prints its help, or the error. */
-async function rewrite(args: readonly string[], { commands, variables }: Parsing): Promise<Call | undefined> {
+/** The call of the command that a flag names, if there is one. */
+async function findAction(args: readonly string[], { commands, variables }: Parsing): Promise<Call | undefined> {
   const words = args.map((arg) => /^--?([a-z]+)(?:=|$)/.exec(arg)?.[1]);
   const named = await loadActions(actions.filter((name) => words.includes(name)), commands);
   let given: GivenFlags;

@@ -6,6 +6,7 @@ import { parseFlags } from "../../lib/cli/flags/parse_flags.ts";
 import type { Variables } from "../../lib/cli/flags/variables.ts";
 import { mirrorCommand, readMirror } from "../../lib/cli/mirror/mirror.ts";
 import { commands } from "../../lib/cli/commands.ts";
+import { parseClient } from "../../lib/cli/ring_client.ts";
 
 const none: Variables = () => undefined;
 
@@ -15,6 +16,7 @@ const none: Variables = () => undefined;
  * @throws {UsageError} if the others are not valid.
  */
 export async function parseWords([name, ...args]: readonly string[], variables = none): Promise<Call | undefined> {
+  if (name === "client") return await parseClient(args, { commands, variables });
   const row = commands.find((row) => row.name === name);
   return row && await parseCall(row, args, { commands, variables });
 }

@@ -38,12 +38,12 @@ interface Home {
 }
 
 /**
- * Starts a server at its home, if it has one.
+ * Calls `start` with the port of the server's home, if it has one. Tries again while that is in use.
  *
  * @throws {ServerError} if another program has its port or its folder.
  * @throws {LocalError} if the disk of its folder is not mounted.
  */
-export async function startAtHome<Started>(
+export async function tryAtHome<Started>(
   command: ServeCommand,
   start: (command: ServeCommand) => Promise<Started>,
   waitMs = waitMsMax,

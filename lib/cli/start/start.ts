@@ -18,7 +18,7 @@ import { connectToMainThread, isWorker, startWorker } from "./worker.ts";
 /** The form of the bundles. The file of `deno compile` has modules, and all others have scripts (`script.ts`). */
 export type BundleForm = "module" | "script";
 
-/** The exports of a bundle. */
+/** The exports of a bundle, which is made from `main.ts`. */
 interface Program {
   readonly runProcess: () => Promise<never>;
 }

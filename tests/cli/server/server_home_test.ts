@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { resolve } from "node:path";
-import { startAtHome, withSavedFlags } from "../../../lib/cli/server/server_home.ts";
+import { tryAtHome, withSavedFlags } from "../../../lib/cli/server/server_home.ts";
 import { parseServerCommand, type ServeCommand } from "../../../lib/cli/server/server_flags.ts";
 import { saveFlags, savePort } from "../../../lib/cli/server/server_folder.ts";
 import { isStopping, markStopping, stopMsMax } from "../../../lib/cli/server/stopping.ts";
@@ -22,7 +22,7 @@ async function portsTried(
   { takenTimes, waitMs }: { takenTimes: number; waitMs: number },
 ): Promise<readonly (number | undefined)[]> {
   const ports: (number | undefined)[] = [];
-  await startAtHome(parse(words), ({ options: { port } }) => {
+  await tryAtHome(parse(words), ({ options: { port } }) => {
     ports.push(port);
     if (ports.length > takenTimes) return Promise.resolve(running);
     const cause = new Deno.errors.AddrInUse("taken");
@@ -50,7 +50,7 @@ testInDirectory("a taken port for HTTP gets no advice about the ring's port", as
   openDiskStore(data).close();
   const cause = Object.assign(new Error("taken"), { code: "EADDRINUSE" });
   const start = () => Promise.reject(new ServerError("address", "Use --plain-port", { cause }));
-  const { message } = await assertRejects(() => startAtHome(parse(["--data", data]), start, 0), ServerError);
+  const { message } = await assertRejects(() => tryAtHome(parse(["--data", data]), start, 0), ServerError);
   assertEquals(message, "Use --plain-port");
 });
 
@@ -59,7 +59,7 @@ testInDirectory("a server waits beyond its usual limit only for one that is stop
   const store = openDiskStore(data);
   assertEquals(isStopping(data), false);
   using _mark = markStopping(data);
-  const started = startAtHome(parse(["--data", data]), () => Promise.resolve(openDiskStore(data)), 0);
+  const started = tryAtHome(parse(["--data", data]), () => Promise.resolve(openDiskStore(data)), 0);
   store.close();
   (await started).close();
 });

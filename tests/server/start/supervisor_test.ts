@@ -8,7 +8,7 @@ Deno.test("a server that has waited for a ring reports its page, and separates i
   const starts: ServerOptions[] = [];
   const onPage = () => {};
   const first = { ip: "127.0.0.1", port: 4043, members: [address], onPage, separatesPage: () => true };
-  const supervisor = await Supervisor.start(first, (options) => {
+  const supervisor = await Supervisor.supervise(first, (options) => {
     const isFirst = starts.push(options) === 1;
     const finished = isFirst ? Promise.reject(new ServerError("noPrevious", "No server answered")) : Promise.resolve();
     return Promise.resolve({ address, port: 4043, finished, renew: () => {}, stop: () => finished });
