@@ -15,7 +15,7 @@ import ringCss from "../page/servers/ring.css" with { type: "text" };
 import filesCss from "../page/files/files.css" with { type: "text" };
 import previewCss from "../page/files/preview.css" with { type: "text" };
 import photosCss from "../page/photos/photos.css" with { type: "text" };
-import binCss from "../page/bin/bin.css" with { type: "text" };
+import trashCss from "../page/trash/trash.css" with { type: "text" };
 import historyCss from "../page/history/history.css" with { type: "text" };
 import serversCss from "../page/servers/servers.css" with { type: "text" };
 import narrowCss from "../page/narrow.css" with { type: "text" };
@@ -40,7 +40,7 @@ const makers = {
   "page.html": () => Promise.resolve(pageHtml.replace(/^\s+/gm, "")),
   "page.css": () => joinStyles([baseCss, pageCss, ringCss, filesCss, narrowCss, photosCss]),
   "on_demand.css": () => joinStyles([historyCss, serversCss, previewCss, onDemandCss]),
-  "bin.css": () => joinStyles([binCss]),
+  "bin.css": () => joinStyles([trashCss]),
   "page.js": () => bundleForBrowsers("page/page.ts", "esm"),
   "on_demand.js": () => bundleForBrowsers("page/on_demand.ts", "esm"),
   "owner.js": () => bundleForBrowsers("page/owner.ts", "esm"),

@@ -1,7 +1,8 @@
 /**
  * Readers check values of parsed JSON: each returns a typed value or throws.
  *
- * Small readers are combined into larger ones. So one declaration describes a message, validates it, and gives its type:
+ * Small readers are combined into larger ones. So one declaration describes a message, validates it, and gives its
+ * type:
  *
  * ```ts
  * const readVisit = objectOf({ id: readId, deed: oneOf(deliveryStatuses) });

@@ -1,13 +1,13 @@
 /**
  * The requests of clients, and the answers of a server. `REQUESTS.md` has examples.
  *
- * A request and its answer have the same `type`; the answer has a `status` with HTTP's numbers. Each message is declared
- * once, by its reader in a table of `wire/`, and its type is derived from that. This file joins the tables, and exports
- * all their types.
+ * A request and its answer have the same `type`; the answer has a `status` with HTTP's numbers. Each message is
+ * declared once, by its reader in a table of `wire/`, and its type is derived from that. This file joins the tables,
+ * and exports all their types.
  */
 import type { FileAnswer } from "../ring/answer.ts";
 import type { Message } from "./field.ts";
-import { binAnswers, binRequests } from "./wire/bin_messages.ts";
+import { trashAnswers, trashRequests } from "./wire/trash_messages.ts";
 import { computerAnswers, computerRequests } from "./wire/computer_messages.ts";
 import { controlAnswers, controlRequests } from "./wire/control_messages.ts";
 import { fileAnswers, fileRequests, packAnswers } from "./wire/file_messages.ts";
@@ -28,7 +28,7 @@ export type {
 } from "./own_files/mirror_list.ts";
 export type { StoreHabits } from "./own_files/store_habits.ts";
 export type { Series } from "./records/facts.ts";
-export type * from "./wire/bin_messages.ts";
+export type * from "./wire/trash_messages.ts";
 export type * from "./wire/computer_messages.ts";
 export type * from "./wire/control_messages.ts";
 export type * from "./wire/file_messages.ts";
@@ -46,7 +46,7 @@ export const requestReaders = {
   ...statusRequests,
   ...controlRequests,
   ...historyRequests,
-  ...binRequests,
+  ...trashRequests,
   ...pieceRequests,
   ...judgeRequests,
   ...computerRequests,
@@ -58,7 +58,7 @@ const otherAnswers = {
   ...statusAnswers,
   ...controlAnswers,
   ...historyAnswers,
-  ...binAnswers,
+  ...trashAnswers,
   ...pieceAnswers,
   ...judgeAnswers,
   ...computerAnswers,
@@ -74,4 +74,4 @@ export type ClientRequest = Message<typeof requestReaders>;
 export type ClientAnswer = FileAnswer | Message<typeof otherAnswers>;
 
 /** A request about older versions of files, and the commands that made them. */
-export type HistoryRequest = Message<typeof historyRequests & typeof binRequests>;
+export type HistoryRequest = Message<typeof historyRequests & typeof trashRequests>;

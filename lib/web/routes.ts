@@ -9,7 +9,7 @@ import { allowReading, queryOf, type WebRequest } from "./http/request.ts";
 import { pagePaths, pageReply } from "./page.ts";
 import type { RingRoutes } from "./ring_routes.ts";
 import * as actions from "./api/actions.ts";
-import { empty, replyWithDeleted, undelete } from "./api/bin.ts";
+import { empty, replyWithDeleted, undelete } from "./api/trash.ts";
 import { compressList } from "./api/compression.ts";
 import type { Control } from "./api/control.ts";
 import { atFolder, type PastHandler, replyAtTime, replyWithLog, replyWithVersions } from "./api/past.ts";

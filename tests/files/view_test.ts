@@ -12,7 +12,7 @@ import { FakeBackend } from "../web/fake_backend.ts";
 
 const adminMembers: Record<keyof Admin, true> = {
   relink: true,
-  emptyBin: true,
+  emptyTrash: true,
   openPreview: true,
   listPreviews: true,
   publish: true,
@@ -48,12 +48,12 @@ Deno.test("a visitor gets no log, no trash and no plan, even of public files", a
   backend.put("a.txt", "a");
   backend.delete("a.txt", { at: Date.now(), what: "delete a.txt" });
   const trash = { type: "DELETED", prefix: "", after: "" } as const;
-  assertEquals((await backend.past.bin.list(trash)).files.length, 1);
+  assertEquals((await backend.past.trash.list(trash)).files.length, 1);
   assert((await backend.past.log({ limit: 10 })).commands.length > 0);
 
   const { past } = visibleFiles(backend, () => true);
   assertEquals((await past.log({ limit: 10 })).commands, []);
-  await assertRejects(() => past.bin.list(trash), StatusError);
+  await assertRejects(() => past.trash.list(trash), StatusError);
   assertEquals((await past.planRestore({ prefix: "", at: Date.now() - 1000, after: "" })).steps, []);
   assertEquals(past.listVersions({ item: "a.txt" }).records, []);
 });

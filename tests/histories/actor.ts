@@ -58,7 +58,7 @@ export interface Result {
   /** The host names with a wrong site, and the wrong problems about them. */
   readonly wrongSites?: readonly string[];
   /** The differences between a list of deleted files and the model. */
-  readonly wrongBin?: readonly string[];
+  readonly wrongTrash?: readonly string[];
   /** The differences between the list of access and the model. */
   readonly wrongAccess?: readonly string[];
   /** How many bytes of a large file have travelled, and how many may. */

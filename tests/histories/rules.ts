@@ -104,8 +104,8 @@ export const rules = {
   /** A server refuses exactly the names whose sites only others show. After five minutes, that is a problem. */
   domains: ({ result }: Evidence) => result.wrongSites ?? [],
 
-  /** The bin lists exactly the files that can come back (`bin.ts`). */
-  bin: ({ result }: Evidence) => result.wrongBin ?? [],
+  /** The trash lists exactly the files that can come back (`trash.ts`). */
+  bin: ({ result }: Evidence) => result.wrongTrash ?? [],
 
   /** No read succeeds with wrong bytes, also in ranges of a damaged file. */
   bytes: ({ result }: Evidence) => result.wrongBytes ?? [],

@@ -18,7 +18,7 @@ import { deleteMarked, hasMarker, listMarked, type MarkedFolder } from "../../sy
 import { send, type SendOptions } from "../../sync/send/send.ts";
 import { type Deletion, deletionOf } from "../../sync/send/step.ts";
 import { namesText } from "../../sync/words.ts";
-import { withWhereabouts } from "../bin/whereabouts.ts";
+import { withWhereabouts } from "../trash/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { dryRunFlag, yesFlag } from "../flags/common_flags.ts";

@@ -17,7 +17,7 @@ import { type Bases, contentOf, prepareBases } from "../../sync/receive_pieces.t
 import { counted } from "../../sync/report.ts";
 import { countLegacyObjects, findRecord } from "../../sync/ring_files.ts";
 import { shellWord, sizeText } from "../../sync/words.ts";
-import { withWhereabouts } from "../bin/whereabouts.ts";
+import { withWhereabouts } from "../trash/whereabouts.ts";
 import { nameLogs } from "../history/past_logs.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";

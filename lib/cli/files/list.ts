@@ -13,7 +13,7 @@ import { numberText } from "../../runtime/counts.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText, sizeText } from "../../sync/words.ts";
-import { withWhereabouts } from "../bin/whereabouts.ts";
+import { withWhereabouts } from "../trash/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
 import { atFlag } from "../flags/common_flags.ts";
@@ -58,7 +58,7 @@ export const listCommand: Command<ListOptions> = {
     long: given.has("long") || Deno.stdout.isTerminal(),
   }),
   async run(context, options) {
-    if (options.deleted) return await (await import("../bin/list_deleted.ts")).listDeleted(context, options);
+    if (options.deleted) return await (await import("../trash/list_deleted.ts")).listDeleted(context, options);
     return await (options.locks ? listLocks : listFiles)(context, options);
   },
 };

@@ -24,7 +24,7 @@ import { listMarked, moveMarked } from "../../sync/send/marked_folders.ts";
 import { LeftOutError, send } from "../../sync/send/send.ts";
 import type { Move } from "../../sync/send/step.ts";
 import { sizeText } from "../../sync/words.ts";
-import { withWhereabouts } from "../bin/whereabouts.ts";
+import { withWhereabouts } from "../trash/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { dryRunFlag, flagsWithDefaults } from "../flags/common_flags.ts";

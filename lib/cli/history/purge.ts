@@ -58,7 +58,7 @@ or a key, change it.
   }),
   async run(context, options) {
     await context.useStandIn();
-    if (options.deleted) return await (await import("../bin/purge_deleted.ts")).purgeDeleted(context, options);
+    if (options.deleted) return await (await import("../trash/purge_deleted.ts")).purgeDeleted(context, options);
     return await purge(context, options);
   },
 };

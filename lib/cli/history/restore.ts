@@ -24,7 +24,7 @@ import { filesText, judgeArrivals, reportGains, reportOlderPasswords, reportVerd
 import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
 import type { Step } from "../../sync/send/step.ts";
 import { shellWord, sizeText } from "../../sync/words.ts";
-import { flagsOfServer, withWhereabouts } from "../bin/whereabouts.ts";
+import { flagsOfServer, withWhereabouts } from "../trash/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { describeFailure, failureJson } from "../failure.ts";
@@ -62,7 +62,7 @@ undo, or a change that a mirror has made, give its ID.
 };
 
 /** `ring restore`. */
-export const restoreCommand: Command<RestoreOptions | BackupSource | BinSource> = {
+export const restoreCommand: Command<RestoreOptions | BackupSource | TrashSource> = {
   argument: { value: "NAME", existing: true, isInRing: true },
   usage: `\
   ring restore photos/ --deleted                 its deleted files, and nothing else
@@ -94,7 +94,7 @@ asks before it overwrites a newer file. \`ring undo\` reverts a restore.
   }],
   read: readRestore,
   async run(context, options) {
-    if ("since" in options) return await (await import("../bin/restore_deleted.ts")).restoreDeleted(context, options);
+    if ("since" in options) return await (await import("../trash/restore_deleted.ts")).restoreDeleted(context, options);
     if ("at" in options) {
       await context.useStandIn();
       return await restoreBesideMirrors(context, { ...options, restore: () => restoreFiles(context, options) });
@@ -129,7 +129,7 @@ interface Restored {
 type RestoreOptions = Restored & { readonly at: PastTime };
 
 /** The options of `ring restore --deleted`. */
-export type BinSource = Restored & { readonly since: PastTime | undefined };
+export type TrashSource = Restored & { readonly since: PastTime | undefined };
 
 /** The options of `ring restore --from FOLDER`. */
 export type BackupSource = Restored & { readonly folder: string; readonly onlyLost: boolean };
@@ -142,7 +142,7 @@ function readCommandId({ argument, isArgumentOfFlag }: GivenFlags): string {
   throw argument.mustBe("the ID of a command", "; `ring log` shows the IDs");
 }
 
-function readRestore(given: GivenFlags): RestoreOptions | BackupSource | BinSource {
+function readRestore(given: GivenFlags): RestoreOptions | BackupSource | TrashSource {
   const [name = ""] = readNames(given.argument);
   const options = { name, yes: given.has("yes"), dryRun: given.has("dry-run") };
   const folder = given.value("from")?.path;

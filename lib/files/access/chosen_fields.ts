@@ -164,7 +164,7 @@ export function chooseRecord(record: FileRecord, key: Key): FileRecord {
   return { ...record, more };
 }
 
-/** A page of the bin for a key. */
+/** A page of the trash for a key. */
 export function chooseDeleted(page: DeletedAnswer, key: Key): DeletedAnswer {
   const choose = (file: DeletedFile) => ({
     ...file,

@@ -3,7 +3,7 @@
  * slider.
  */
 import { formatBriefly } from "../../status/units.ts";
-import { BinButton } from "../bin/bin.ts";
+import { TrashButton } from "../trash/trash.ts";
 import type { Done } from "../command.ts";
 import type { Actions } from "../controls/actions.ts";
 import type { Toast } from "../controls/toast.ts";
@@ -37,7 +37,7 @@ export class HistoryParts {
   readonly #undoing: Undoing;
   readonly #view: HistoryView;
   readonly #deploys: Deploys;
-  readonly #bin: BinButton;
+  readonly #trash: TrashButton;
   readonly timeSlider: TimeSlider;
 
   constructor(page: Page) {
@@ -47,7 +47,7 @@ export class HistoryParts {
     const onUndo = (command: string) => undoing.askAndUndo(command);
     this.#view = new HistoryView(history, { onUndo, onRestore: (at) => undoing.restoreTo(at) });
     this.#deploys = new Deploys(ring, history, { onDone, onUndo });
-    this.#bin = new BinButton(page);
+    this.#trash = new TrashButton(page);
     this.timeSlider = new TimeSlider({
       onLook: (at) => {
         files.lookBack(at);
@@ -83,7 +83,7 @@ export class HistoryParts {
     const { deeds, isReader, keptFrom } = this.#history;
     const isOpen = readRoute().part === "history";
     this.timeSlider.offer(ring.status?.undoBytes !== undefined && !isReader ? keptFrom : 0);
-    this.#bin.show();
+    this.#trash.show();
     if (isOpen) this.#view.show();
     this.#showDeploys();
     files.noteLast(deeds.find(({ kind }) => kind === "files"));

@@ -49,7 +49,7 @@ export function undoneBy(origin: { readonly what?: string | undefined }): string
   return kind.type === "undo" ? kind.id : undefined;
 }
 
-/** Whether a command brings files back: an undo, or a restore from versions, the bin or a backup. */
+/** Whether a command brings files back: an undo, or a restore from versions, the trash or a backup. */
 export function bringsBack(origin: { readonly what?: string | undefined }): boolean {
   return ["undo", "restore", "restoreBackup"].includes(commandKindOf(origin).type);
 }

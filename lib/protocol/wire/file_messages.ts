@@ -46,7 +46,9 @@ const readDeploy = objectOf({
   /** Empty for all files, else with a slash at its end. */
   folder: textUpTo(nameBytesMax),
 }, {
-  /** `deployed` in the STATUS from before the client has compared the folder. A later deploy of it refuses the change. */
+  /**
+   * `deployed` in the STATUS from before the client has compared the folder. A later deploy of it refuses the change.
+   */
   since: emptyOr(readStamp),
 });
 
@@ -124,7 +126,9 @@ export const fileRequests = {
   PACK: readPack,
   /** Asks whether the staging area still has a body from an interrupted command. The answer is 200 or 404. */
   KEEP: objectOf({ item: readName, sha256: readDigest }, inCommand),
-  /** Changes many files atomically. Their bodies are in the staging area, and their list follows (`../change_list.ts`). */
+  /**
+   * Changes many files atomically. Their bodies are in the staging area, and their list follows (`../change_list.ts`).
+   */
   CHANGE: objectOf({ size: readListSize }, {
     /** A preview changes nothing yet: the answer has the hash of the list, for a PUBLISH. */
     preview: readTrue,

@@ -218,7 +218,9 @@ const readProblem = objectOf({
   id: readSentence,
 });
 
-/** One thing that is wrong. The fields below are for the server's own notifications: a client of its port drops them. */
+/**
+ * One thing that is wrong. The fields below are for the server's own notifications: a client of its port drops them.
+ */
 export interface Problem extends ReturnType<typeof readProblem> {
   /** Present if its ID also changes for other reasons. It has become worse only if this number has grown. */
   readonly size?: number;

@@ -1,6 +1,6 @@
 /**
- * The requests about the past, and their answers: the log, older versions, and the plans that bring them back. Times are
- * in milliseconds since 1970. An answer with `next` has more: ask again with that as `before` or `after`.
+ * The requests about the past, and their answers: the log, older versions, and the plans that bring them back. Times
+ * are in milliseconds since 1970. An answer with `next` has more: ask again with that as `before` or `after`.
  */
 import { nameBytesMax, pageRecordsMax } from "../../ring/file_record.ts";
 import {
@@ -98,7 +98,9 @@ export const historyRequests = {
   RESTORE: objectOf({ item: readName, stamp: readStamp, replaces: emptyOr(readStamp) }, inCommand),
   /** Deletes a file and all its versions for good. */
   PURGE: objectOf({ item: readName }, inCommand),
-  /** Lists versions that were replaced: a server asks another one for those that it has missed. `after` may be a time. */
+  /**
+   * Lists versions that were replaced: a server asks another one for those that it has missed. `after` may be a time.
+   */
   ENDED: objectOf({ after: readLabel }),
 };
 
@@ -186,7 +188,9 @@ export const historyAnswers = {
     command: readCommandId,
     /** The writes of that command for which this page has the steps. Servers of older releases leave it out. */
     undone: readLogged,
-    /** In an undo without an ID: another command that the user may mean. One of the two is a program's on that machine. */
+    /**
+     * In an undo without an ID: another command that the user may mean. One of the two is a program's on that machine.
+     */
     rival: readCommandId,
     error: readError,
   }),

@@ -5,7 +5,7 @@ import { connect } from "../../../lib/library/library.ts";
 import { type AccessRow, accessRowsMax } from "../../../lib/protocol/wire/computer_messages.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ask, encodeRequest } from "../../web/exchange.ts";
-import { askPage } from "../bin/household.ts";
+import { askPage } from "../trash/household.ts";
 import { CollectingContext, type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 import { parseRun } from "../parse.ts";
 import { addServer, portOf, put, untilAway } from "./household.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { PlayedMirrors } from "../../sync/mirror/played_mirrors.ts";
 import { type } from "../../sync/mirror/renames.ts";
 import { ask } from "../../web/exchange.ts";
-import { put } from "../bin/household.ts";
+import { put } from "../trash/household.ts";
 import { testAsOwner, testWithoutSite } from "../owner.ts";
 import { portOf } from "./household.ts";
 

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { stampMillis } from "../../../lib/ring/stamp.ts";
-import { askPage } from "../bin/household.ts";
+import { askPage } from "../trash/household.ts";
 import { type Owner, testWithoutSite } from "../owner.ts";
 
 interface Version {

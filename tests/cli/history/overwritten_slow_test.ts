@@ -5,7 +5,7 @@ import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
 import { largeDeletionBytes } from "../../../lib/status/units.ts";
 import { SmallDisk } from "../../storage/small_disk.ts";
 import { eventually } from "../../support/eventually.ts";
-import { askPage, contents } from "../bin/household.ts";
+import { askPage, contents } from "../trash/household.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 
 const photoBytes = 200_000;

@@ -5,7 +5,7 @@
 import { changeSecret, close, key, link, open, password, revoke } from "./access.ts";
 import { add, resume, upload } from "./additions.ts";
 import { lackingBackup, nights } from "./backups.ts";
-import { listDeleted, purgeDeleted, restoreMoved, undelete } from "./bin.ts";
+import { listDeleted, purgeDeleted, restoreMoved, undelete } from "./trash.ts";
 import { forget, join, listAccess } from "./computers.ts";
 import { deploysAndFaults } from "./deploys_and_faults.ts";
 import { damage, overfill, readRanges, squeeze } from "./disks.ts";

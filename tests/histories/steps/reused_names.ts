@@ -75,7 +75,7 @@ export const reusedNames: StepKind<ReusedNames> = {
         await home.put(talk);
         for (const event of chosen) {
           await events[event](home);
-          await home.checkBin();
+          await home.checkTrash();
         }
         const wrongVersions: string[] = [];
         for (const name of [...oldPhotos, talk]) wrongVersions.push(...await findWrongVersions(ring.at(0), { name }));
@@ -94,8 +94,8 @@ interface Copy {
 
 /** Writes to one server over WebDAV, and checks after each write which copies are gone. */
 class Home {
-  readonly findings: Record<"wrongBin" | "wrongDrops" | "silentLosses", string[]> = {
-    wrongBin: [],
+  readonly findings: Record<"wrongTrash" | "wrongDrops" | "silentLosses", string[]> = {
+    wrongTrash: [],
     wrongDrops: [],
     silentLosses: [],
   };
@@ -176,15 +176,15 @@ class Home {
     await this.#ring.settle();
   }
 
-  /** The bin has exactly the deleted files that the server has kept. */
-  async checkBin(): Promise<void> {
+  /** The trash has exactly the deleted files that the server has kept. */
+  async checkTrash(): Promise<void> {
     const { text } = await this.#server.get(this.#server.owner, "_ring/deleted.json");
     const { files, others }: Record<"files" | "others", Copy[]> = JSON.parse(text);
     const listed = new Map([...files, ...others].map(({ sha256, name }) => [sha256, name]));
     for (const { name, sha256, isDeleted } of this.#copies) {
-      if (isDeleted && !listed.delete(sha256)) this.findings.wrongBin.push(`the bin lacks a deleted ${name}`);
+      if (isDeleted && !listed.delete(sha256)) this.findings.wrongTrash.push(`the bin lacks a deleted ${name}`);
     }
-    for (const name of listed.values()) this.findings.wrongBin.push(`the bin has ${name}, which nobody has deleted`);
+    for (const name of listed.values()) this.findings.wrongTrash.push(`the bin has ${name}, which nobody has deleted`);
   }
 
   /** Sends a request without new content, which always has room. */

@@ -1,15 +1,15 @@
 /**
- * Answers the requests about the bin under `/_ring/`. Their parameter `name` is a file or a folder; without it, all
+ * Answers the requests about the trash under `/_ring/`. Their parameter `name` is a file or a folder; without it, all
  * files.
  */
-import { planUndelete } from "../../files/bin/bin_steps.ts";
+import { planUndelete } from "../../files/trash/trash_steps.ts";
 import { StatusError } from "../../files/problem.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { earlierNameOfFolder } from "../../protocol/records/move.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { DeletedAnswer, DeletedFile, EmptyRequest, PlanAnswer } from "../../protocol/requests.ts";
-import { sizesOfPurged } from "../../protocol/wire/bin_messages.ts";
+import { sizesOfPurged } from "../../protocol/wire/trash_messages.ts";
 import { isStamp, stampLast, stampMillis } from "../../ring/stamp.ts";
 import { compareName } from "../../storage/store_rules.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
@@ -70,7 +70,7 @@ export const undelete: Action = (context) =>
       const deleted = all.filter(({ record, deletion }) => deletion.stamp <= upTo && !except.has(record.name));
       return { type: "PLAN", status: 200, steps: planUndelete(deleted, place).steps, ...(next && { next }) };
     };
-    return carryOut(files, query, { ask, what: `restore ${place || "/"} --deleted`, isFromBin: true });
+    return carryOut(files, query, { ask, what: `restore ${place || "/"} --deleted`, isFromTrash: true });
   });
 
 /** Purges a page of the files that were deleted up to the stamp `up-to`. */
@@ -79,13 +79,13 @@ export const empty: AdminAction = (context, admin) =>
     const [prefix, after, upTo] = [readPlace(query), query.get("after") ?? "", readUpTo(query)];
     const server = standIn ?? admin;
     const request: EmptyRequest = { type: "EMPTY", prefix, after };
-    const plan = await server.emptyBin(request);
+    const plan = await server.emptyTrash(request);
     if (plan.type === "ERROR") return { status: plan.status, detail: plan.error };
     for (const name of [...plan.purged.map(({ name }) => name), ...plan.skipped, ...plan.next ? [plan.next] : []]) {
       if (await mayUse(name)) continue;
       return { status: 403, detail: `There are files with passwords: use "ring purge ${prefix || "/"} --deleted"` };
     }
-    const answer = await server.emptyBin({ ...request, upTo });
+    const answer = await server.emptyTrash({ ...request, upTo });
     if (answer.type === "ERROR") return { status: answer.status, detail: answer.error };
     const { purged, skipped, next } = answer;
     return jsonReply<"empty">({ purged: purged.flatMap(sizesOfPurged).length, skipped, next });
@@ -101,7 +101,7 @@ async function readPage(
   const lack = standIn ? undefined : await past.findLack();
   if (lack !== undefined) throw new StatusError(503, lack);
   const request = { type: "DELETED", prefix: readPlace(query), after, since } as const;
-  const page = await (standIn?.deleted(request) ?? past.bin.list(request));
+  const page = await (standIn?.deleted(request) ?? past.trash.list(request));
   const choose = async (files: readonly DeletedFile[] = []) => {
     const allowed = await Promise.all(files.map(({ record }) => mayUse(record.name)));
     return files.filter((_, index) => allowed[index]);

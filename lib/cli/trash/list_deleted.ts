@@ -1,4 +1,4 @@
-/** `ring list --deleted`: lists the files that can come back (`lib/files/bin/bin.ts`). */
+/** `ring list --deleted`: lists the files that can come back (`lib/files/trash/trash.ts`). */
 import { optional } from "../../protocol/field.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { DeletedFile } from "../../protocol/requests.ts";
@@ -11,7 +11,7 @@ import type { CommandContext, JsonFields, Outcome } from "../context.ts";
 import type { PastTime } from "../flags/flag_value.ts";
 import { resolveTime } from "../history/command_time.ts";
 import { columns } from "../history/log.ts";
-import { downloadCommand, findPlace, readBin } from "./read_bin.ts";
+import { downloadCommand, findPlace, readTrash } from "./read_trash.ts";
 import { wayOfKeys } from "./whereabouts.ts";
 
 /** Lists the deleted files at a place: a file, a folder, or empty for all. With `at`, those deleted since. */
@@ -25,7 +25,7 @@ export async function listDeleted(
     prefix: await findPlace(client, given),
     since: at === undefined ? undefined : await resolveTime(client, at, { retry }),
   }));
-  const { files, others } = await readBin(context, { command: "list", prefix, ...optional("since", since) });
+  const { files, others } = await readTrash(context, { command: "list", prefix, ...optional("since", since) });
   const rows = [
     ...files.map((file) => [...describe(file), file.record.name]),
     ...others.map((file) => [...describe(file), `${file.record.name} (name used again: ${downloadCommand(file)})`]),

@@ -1,4 +1,4 @@
-/** The bin and moves in a ring with a server of 0.10.0. */
+/** The trash and moves in a ring with a server of 0.10.0. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { type ServerProcess, waitForRing } from "../ring_process.ts";
 import { putOverWeb } from "../web_front.ts";

@@ -1,4 +1,4 @@
-/** Reads and empties the bin, page by page. */
+/** Reads and empties the trash, page by page. */
 import type { ClientAnswer, DeletedAnswer, DeletedRequest, EmptyAnswer, EmptyRequest } from "../protocol/requests.ts";
 import { refusal } from "./answer.ts";
 import type { Pipeline } from "./pipeline.ts";
@@ -6,11 +6,11 @@ import type { Pipeline } from "./pipeline.ts";
 /** The options of `RingClient.deleted`. */
 export type DeletedOptions = Omit<DeletedRequest, "type" | "after">;
 
-/** The options of `RingClient.emptyBin`. */
+/** The options of `RingClient.emptyTrash`. */
 export type EmptyOptions = Omit<EmptyRequest, "type" | "after">;
 
 /** See `RingClient.binPages`. */
-export async function* readBinPages(
+export async function* readTrashPages(
   pipeline: Pipeline,
   options: DeletedOptions,
 ): AsyncGenerator<DeletedAnswer, void, void> {
@@ -23,7 +23,7 @@ export async function* readBinPages(
   }
 }
 
-/** See `RingClient.emptyBin`. */
+/** See `RingClient.emptyTrash`. */
 export async function* emptyPages(pipeline: Pipeline, options: EmptyOptions): AsyncGenerator<EmptyAnswer, void, void> {
   for (let after: string | undefined = ""; after !== undefined;) {
     const request: EmptyRequest = { type: "EMPTY", ...options, after };

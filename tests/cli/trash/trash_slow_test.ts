@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { existsSync } from "node:fs";
-import { Bin } from "../../../lib/files/bin/bin.ts";
+import { Trash } from "../../../lib/files/trash/trash.ts";
 import { purgedFolder } from "../../../lib/ring/file_record.ts";
 import { ServerBackend } from "../../../lib/server/backend/backend.ts";
 import { startServer } from "../../../lib/server/server.ts";
@@ -274,13 +274,13 @@ testWithoutSite("a purge of deleted files is refused while a server is away", as
 testWithoutSite("the bin of a folder reads as many rows beside ten times the deleted files", async (owner) => {
   const counts: number[] = [];
   // The server's jobs read rows, too, so only those of the list count.
-  const inBin = new AsyncLocalStorage<true>();
+  const inTrash = new AsyncLocalStorage<true>();
   using _ = replaceMethod(
-    Bin.prototype,
+    Trash.prototype,
     "list",
     (original) =>
-      function (this: Bin, ...values: Parameters<Bin["list"]>) {
-        return inBin.run(true, () => original.apply(this, values));
+      function (this: Trash, ...values: Parameters<Trash["list"]>) {
+        return inTrash.run(true, () => original.apply(this, values));
       },
   );
   for (const [folder, count] of [["d/", 20], ["c/", 100], ["e/", 900]] as const) {
@@ -294,7 +294,7 @@ testWithoutSite("the bin of a folder reads as many rows beside ten times the del
       (original) =>
         function (this: RecordQuery, ...values: Parameters<RecordQuery["all"]>) {
           const found = original.apply(this, values);
-          if (inBin.getStore()) rows += found.length;
+          if (inTrash.getStore()) rows += found.length;
           return found;
         },
     );

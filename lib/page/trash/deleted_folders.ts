@@ -1,4 +1,4 @@
-/** Finds the files in the bin that were deleted together with their folder. */
+/** Finds the files in the trash that were deleted together with their folder. */
 import type { Replies } from "../../protocol/http_replies.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Empties the bin: purges deleted files, and no others.
+ * Empties the trash: purges deleted files, and no others.
  *
  * It writes only marks, and each names the tombstone before which it purges. So a file that appears meanwhile stays,
  * and gets versions like any other. An older server would purge up to the mark itself, so the caller checks that there
@@ -27,10 +27,10 @@ interface Purge {
 type Purged = Pick<DeletedFile, "record" | "deletion"> & Pick<PurgedName, "isEarlier">;
 
 /** Answers an EMPTY. */
-export async function emptyBin(backend: Backend, request: EmptyRequest): Promise<EmptyAnswer | ErrorAnswer> {
+export async function emptyTrash(backend: Backend, request: EmptyRequest): Promise<EmptyAnswer | ErrorAnswer> {
   const lack = await backend.past.findLack();
   if (lack !== undefined) return { type: "ERROR", status: 503, error: lack };
-  const page = await backend.past.bin.readNames(request);
+  const page = await backend.past.trash.readNames(request);
   const planned: Purge[] = [];
   const turns = new Turns();
   for (const name of page.names) {
@@ -61,33 +61,36 @@ async function planPurge(
   past: History,
   { name, prefix, upTo = stampLast }: EmptyRequest & { name: string },
 ): Promise<Purge> {
-  const { bin } = past;
+  const { trash } = past;
   const purge: Purge = { name, purged: [], skipped: [] };
-  if (bin.liveFile(name) !== undefined || await bin.isLog(name)) return purge;
-  const file = await bin.find(name) ?? await findSaved(past, { name, upTo });
+  if (trash.liveFile(name) !== undefined || await trash.isLog(name)) return purge;
+  const file = await trash.find(name) ?? await findSaved(past, { name, upTo });
   const isAskedFor = file !== undefined || name === prefix;
   if (isAskedFor && holdsLivePast(past, name)) return { ...purge, skipped: [name] };
   if (file === undefined || file.deletion.stamp > upTo) return purge;
-  for (const logName of await bin.logsOf(name)) {
-    const log = await bin.find(logName);
+  for (const logName of await trash.logsOf(name)) {
+    const log = await trash.find(logName);
     if (log !== undefined) addFile(purge, { past, file: log });
   }
   addFile(purge, { past, file });
   return purge;
 }
 
-/** The temporary file of a save, if its document is deleted. It would be in the bin after the purge of that. */
-async function findSaved({ bin }: History, { name, upTo }: { name: string; upTo: Stamp }): Promise<Purged | undefined> {
-  const [last] = bin.filesOf(name);
+/** The temporary file of a save, if its document is deleted. It would be in the trash after the purge of that. */
+async function findSaved(
+  { trash }: History,
+  { name, upTo }: { name: string; upTo: Stamp },
+): Promise<Purged | undefined> {
+  const [last] = trash.filesOf(name);
   if (last?.end.type !== "saved") return undefined;
-  const document = await bin.find(last.end.document);
+  const document = await trash.find(last.end.document);
   if (document === undefined || document.deletion.stamp > upTo) return undefined;
   return { record: last.contents[0], deletion: last.end.tombstone, isEarlier: true };
 }
 
 /** Adds the further deleted files that go with a name. */
-async function withOthers({ bin }: History, purged: PurgedName): Promise<PurgedName> {
-  const { others } = await bin.findAll(purged.name);
+async function withOthers({ trash }: History, purged: PurgedName): Promise<PurgedName> {
+  const { others } = await trash.findAll(purged.name);
   return others.length === 0 ? purged : { ...purged, otherSizes: others.map(({ record }) => record.size) };
 }
 

@@ -1,6 +1,6 @@
 /** `ring restore --deleted`: brings deleted files back, each as it was last. It replaces and deletes nothing. */
 import { RingError } from "../../client/ring_error.ts";
-import { planUndelete } from "../../files/bin/bin_steps.ts";
+import { planUndelete } from "../../files/trash/trash_steps.ts";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { isLog } from "../../protocol/records/sqlite_files.ts";
@@ -12,11 +12,11 @@ import { formatTime } from "../../sync/past_time.ts";
 import { namesText, shellWord } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { resolveTime } from "../history/command_time.ts";
-import { type BinSource, carryOut, confirmPublic, possibleSteps, printSteps } from "../history/restore.ts";
+import { carryOut, confirmPublic, possibleSteps, printSteps, type TrashSource } from "../history/restore.ts";
 import { showUndoEstimate } from "../history/undo_progress.ts";
 import { filesText, judge, mergeFiles } from "../../sync/send/judge.ts";
 import { deletedJson } from "./list_deleted.ts";
-import { downloadCommand, findPlace, readBin } from "./read_bin.ts";
+import { downloadCommand, findPlace, readTrash } from "./read_trash.ts";
 import { wayOfKeys, withWhereabouts } from "./whereabouts.ts";
 
 /** How many commands for downloads are printed. */
@@ -25,7 +25,7 @@ const namedMax = 10;
 /** Brings back a deleted file, or those of a folder. */
 export async function restoreDeleted(
   context: CommandContext,
-  { name, since, dryRun, yes }: BinSource,
+  { name, since, dryRun, yes }: TrashSource,
 ): Promise<Outcome> {
   await context.useStandIn();
   const began = performance.now();
@@ -35,7 +35,7 @@ export async function restoreDeleted(
     time: since === undefined ? undefined : await resolveTime(client, since, { retry }),
     status: await client.status(),
   }));
-  const { files, others } = await readBin(context, { command: "restore", prefix, ...optional("since", time) });
+  const { files, others } = await readTrash(context, { command: "restore", prefix, ...optional("since", time) });
   nameOthers(context, { prefix, others });
   if (files.length === 0 && others.length > 0) {
     throw new RingError(
@@ -70,7 +70,7 @@ export async function restoreDeleted(
   return await carryOut(context, { steps, json, status, mode, opensNew: true, yes });
 }
 
-/** Names the deleted files that stay in the bin, each with the command that downloads it. */
+/** Names the deleted files that stay in the trash, each with the command that downloads it. */
 function nameOthers(
   context: CommandContext,
   { prefix, others }: { prefix: string; others: readonly DeletedFile[] },

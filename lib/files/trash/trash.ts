@@ -1,5 +1,5 @@
 /**
- * The bin: the deleted files that can come back.
+ * The trash: the deleted files that can come back.
  *
  * Nothing is stored for it. It has each deleted file (`lib/storage/versions/named_files.ts`) whose last content this
  * server has. A restore brings back the last one of a free name; the **others** can be downloaded. A list reads only the
@@ -11,7 +11,7 @@ import { folderAbove, foldersAbove, isFolderName } from "../../protocol/records/
 import { isOneCommand } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
-import type { BinQuery, DeletedAnswer, DeletedFile, DeletedRequest } from "../../protocol/requests.ts";
+import type { DeletedAnswer, DeletedFile, DeletedRequest, TrashQuery } from "../../protocol/requests.ts";
 import { type FileRecord, ownFolder, pageOf, pageRecordsMax } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
@@ -28,8 +28,8 @@ import { hasReplaced } from "../history/past_steps.ts";
 /** The ending of a file that the web server sends in place of another one. */
 const compressedEnding = /\.(?:br|gz)$/;
 
-/** Reads the bin of one store. */
-export class Bin {
+/** Reads the trash of one store. */
+export class Trash {
   readonly #past: History;
   readonly #read: <Value>(read: (store: HistoryStore) => Value) => Value;
   /** Whether folders have files, as a cache for the pages of one list: each answer may skip many tombstones. */
@@ -79,8 +79,10 @@ export class Bin {
     return isUsed;
   }
 
-  /** The next names that may be in the bin, in their order. */
-  async readNames({ prefix, after }: BinQuery): Promise<{ readonly names: readonly string[]; readonly next?: string }> {
+  /** The next names that may be in the trash, in their order. */
+  async readNames(
+    { prefix, after }: TrashQuery,
+  ): Promise<{ readonly names: readonly string[]; readonly next?: string }> {
     await this.#past.whenReady();
     if (prefix !== "" && !isFolderName(prefix)) {
       const database = await this.isLog(prefix) ? databaseOf(prefix) : prefix;
@@ -136,7 +138,7 @@ export class Bin {
     });
   }
 
-  /** A later log would corrupt a database, and a restore from the bin deletes nothing. */
+  /** A later log would corrupt a database, and a restore from the trash deletes nothing. */
   async #hasLaterLog({ record, deletion }: DeletedFile): Promise<boolean> {
     for (const log of logsOf(record.name)) {
       if ((this.liveFile(log)?.stamp ?? "") > deletion.stamp && await this.isLog(log)) return true;

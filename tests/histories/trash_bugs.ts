@@ -1,8 +1,8 @@
-/** Planted bugs in the bin, and in the moves that it depends on. */
+/** Planted bugs in the trash, and in the moves that it depends on. */
 import type { PlantedBug } from "./planted_bugs.ts";
 
 /** These bugs. */
-export const binBugs: readonly PlantedBug[] = [
+export const trashBugs: readonly PlantedBug[] = [
   {
     name: "the bin has moved files",
     rule: "bin",
@@ -13,14 +13,14 @@ export const binBugs: readonly PlantedBug[] = [
   {
     name: "the bin lacks files that had several versions",
     rule: "bin",
-    file: "lib/files/bin/bin.ts",
+    file: "lib/files/trash/trash.ts",
     find: "= this.filesOf(name);",
     replace: "= this.filesOf(name).filter(({ contents }) => contents.length === 1);",
   },
   {
     name: "the bin lacks a file whose name a moved file has had since",
     rule: "bin",
-    file: "lib/files/bin/bin.ts",
+    file: "lib/files/trash/trash.ts",
     find: "files.findIndex(",
     replace: "files.slice(0, 1).findIndex(",
   },
@@ -41,14 +41,14 @@ export const binBugs: readonly PlantedBug[] = [
   {
     name: "the bin is emptied without the earlier names",
     rule: "purge",
-    file: "lib/files/bin/empty_bin.ts",
+    file: "lib/files/trash/empty_trash.ts",
     find: "if (hasNothingElse &&",
     replace: "if (false &&",
   },
   {
     name: "the bin hides a file whose name is in use again",
     rule: "bin",
-    file: "lib/files/bin/bin.ts",
+    file: "lib/files/trash/trash.ts",
     find: "all.filter((one) => one !== file)",
     replace: "[]",
   },

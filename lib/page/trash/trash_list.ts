@@ -17,7 +17,7 @@ const shownLater = 100;
 
 const dayFormat = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short" });
 
-interface BinListOptions {
+interface TrashListOptions {
   readonly ring: Ring;
   /** The folder of the dialog. */
   readonly folder: string;
@@ -25,14 +25,14 @@ interface BinListOptions {
   readonly onRestore: (place: string, files?: readonly Deleted[]) => void;
 }
 
-export class BinList {
+export class TrashList {
   readonly root = element("div", { class: "deleted-files" });
-  readonly #options: BinListOptions;
+  readonly #options: TrashListOptions;
   readonly #thumbnails = new Thumbnails();
   /** How many items each list shows, so that a restore does not fold it again. */
   readonly #shown = new Map<string, number>();
 
-  constructor(options: BinListOptions) {
+  constructor(options: TrashListOptions) {
     this.#options = options;
   }
 

@@ -1,6 +1,6 @@
 /** Steps that list, restore and purge deleted files, and that follow a moved file to an earlier name. */
 import type { Actor, Result } from "../actor.ts";
-import { BinModel } from "../bin.ts";
+import { TrashModel } from "../trash.ts";
 import type { Write } from "../model.ts";
 import {
   contentOf,
@@ -17,25 +17,25 @@ import { findLostPast, findObstacle } from "../obstacles.ts";
 import { askPage } from "./past.ts";
 import type { Dice, StepKind } from "./step.ts";
 
-interface InBin {
+interface InTrash {
   readonly place: string;
   readonly via: "cli" | "page";
 }
 
 /** Everything, or a name or a folder that has lost a file. */
-function chooseInBin(dice: Dice): InBin {
+function chooseInTrash(dice: Dice): InTrash {
   const { ended, files } = dice.model;
   const name = dice.pickRecent(ended.map(({ name }) => name).filter((name) => !files.has(name)));
   return { place: dice.pick(["", name, ...foldersOf([name])]), via: dice.oneOf("cli", "page") };
 }
 
 /** Lists the deleted files of a folder. */
-export const listDeleted: StepKind<InBin> = {
+export const listDeleted: StepKind<InTrash> = {
   weight: 10,
-  choose: chooseInBin,
+  choose: chooseInTrash,
   plan({ place: given, via }, scene) {
     const { actor, setup } = scene;
-    const [bin, place] = [new BinModel(scene), isFolder(given) ? given : parentOf(given)];
+    const [bin, place] = [new TrashModel(scene), isFolder(given) ? given : parentOf(given)];
     const describe = (files: readonly { name: string; content: string }[]) =>
       new Set(files.filter(({ name }) => !bin.unknown.has(name)).map(({ name, content }) => `${content} of ${name}`));
     return {
@@ -49,22 +49,22 @@ export const listDeleted: StepKind<InBin> = {
         const { files }: { files: { name: string; sha256: string }[] } = JSON.parse(result.text);
         const listed = describe(files.map(({ name, sha256 }) => ({ name, content: contentOf(sha256) })));
         const due = describe(bin.filesAt(place));
-        const wrongBin = [...listed.symmetricDifference(due)].map((file) =>
+        const wrongTrash = [...listed.symmetricDifference(due)].map((file) =>
           `the bin ${due.has(file) ? "lacks" : "has"} ${file}`
         );
-        return { ...result, wrongBin };
+        return { ...result, wrongTrash };
       },
     };
   },
 };
 
 /** Brings back a deleted file, or those of a folder. */
-export const undelete: StepKind<InBin> = {
+export const undelete: StepKind<InTrash> = {
   weight: 8,
-  choose: chooseInBin,
+  choose: chooseInTrash,
   plan({ place, via }, scene) {
     const { actor, files, setup, ring } = scene;
-    const bin = new BinModel(scene);
+    const bin = new TrashModel(scene);
     const affectsOthers = (name: string) =>
       ruleLeaves.includes(leafOf(name)) &&
       files.keys().some((other) => isWithin(other, parentOf(name)) && !other.startsWith(mountedFolder));
@@ -85,12 +85,12 @@ export const undelete: StepKind<InBin> = {
 };
 
 /** Purges deleted files. The rules `kept` and `purge` check that exactly these are gone. */
-export const purgeDeleted: StepKind<InBin> = {
+export const purgeDeleted: StepKind<InTrash> = {
   weight: 6,
-  choose: chooseInBin,
+  choose: chooseInTrash,
   plan({ place, via }, scene) {
     const { actor, ring, setup } = scene;
-    const bin = new BinModel(scene);
+    const bin = new TrashModel(scene);
     if (!bin.knowsAll || setup.hasLittleRoom || (!isFolder(place) && bin.filesAt(place).length === 0)) return undefined;
     const isAnyAway = ring.live.length < ring.servers.length;
     const purgedNames = isAnyAway ? [] : bin.purgedAt(place);
@@ -123,7 +123,7 @@ export const restoreMoved: StepKind<{ readonly name: string; readonly step: numb
   },
   plan({ name, step }, scene) {
     const { actor, model, files } = scene;
-    const [bin, past] = [new BinModel(scene), model.steps.get(step)];
+    const [bin, past] = [new TrashModel(scene), model.steps.get(step)];
     if (past === undefined || past.before.has(name) || !files.has(name) || !bin.knowsAll) return undefined;
     const [source, other] = bin.earlierOf(name).filter((version) => past.before.get(version.name) === version);
     if (source === undefined || other !== undefined) return undefined;

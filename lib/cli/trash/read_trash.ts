@@ -1,5 +1,5 @@
-/** Reads the bin for a command, and tells the user about the deleted files that the command does not reach. */
-import type { DeletedOptions } from "../../client/bin.ts";
+/** Reads the trash for a command, and tells the user about the deleted files that the command does not reach. */
+import type { DeletedOptions } from "../../client/trash.ts";
 import { RingClient } from "../../client/client.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -16,7 +16,7 @@ import { flagsOfServer } from "./whereabouts.ts";
 const timeoutMs = 2000;
 
 /** The deleted files at a place, as in a `DeletedAnswer`. */
-export type BinContent = Readonly<Record<"files" | "others", readonly DeletedFile[]>>;
+export type TrashContent = Readonly<Record<"files" | "others", readonly DeletedFile[]>>;
 
 /** The place that a name stands for: without a slash it is a folder, if only that has deleted files. */
 export async function findPlace(client: RingClient, name: string): Promise<string> {
@@ -29,13 +29,13 @@ export async function findPlace(client: RingClient, name: string): Promise<strin
 }
 
 /** Reads all deleted files at a place. Names each live server that has more, with the `command` that asks it. */
-export async function readBin(
+export async function readTrash(
   context: CommandContext,
   { command, ...query }: DeletedOptions & { readonly command: string },
-): Promise<BinContent> {
+): Promise<TrashContent> {
   const before = Date.now();
-  const bin = await readHere(context, query);
-  const known = new Set([...bin.files, ...bin.others].map(keyOf));
+  const trash = await readHere(context, query);
+  const known = new Set([...trash.files, ...trash.others].map(keyOf));
   const isMore = (file: DeletedFile) => !known.has(keyOf(file)) && stampMillis(file.deletion.stamp) <= before;
   const { id, members } = await context.status();
   const others = members.filter((member) => member.id !== id && member.status === "alive");
@@ -46,7 +46,7 @@ export async function readBin(
     const line = `ring ${command} ${shellWord(query.prefix || "/")} --deleted${since} ${flagsOfServer(address)}`;
     context.warn(`The server ${name} has ${countText(count, "more deleted file")}: ${line}`);
   }));
-  return bin;
+  return trash;
 }
 
 /** The command that downloads a deleted file under a name of its own. */
@@ -56,7 +56,7 @@ export function downloadCommand({ record: { name, stamp } }: DeletedFile): strin
   return `ring get ${shellWord(name)} --at ${time} -o ${shellWord(output)}`;
 }
 
-function readHere(context: CommandContext, query: DeletedOptions): Promise<BinContent> {
+function readHere(context: CommandContext, query: DeletedOptions): Promise<TrashContent> {
   return context.askPast(async (client) => {
     const progress = context.progress("find", { totalBytes: 0, totalFiles: Infinity });
     const [files, others]: [DeletedFile[], DeletedFile[]] = [[], []];

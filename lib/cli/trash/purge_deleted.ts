@@ -1,7 +1,7 @@
-/** `ring purge --deleted`: purges deleted files, and never deletes one (`lib/files/bin/empty_bin.ts`). */
-import type { EmptyOptions } from "../../client/bin.ts";
+/** `ring purge --deleted`: purges deleted files, and never deletes one (`lib/files/trash/empty_trash.ts`). */
+import type { EmptyOptions } from "../../client/trash.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
-import { type PurgedName, sizesOfPurged } from "../../protocol/wire/bin_messages.ts";
+import { type PurgedName, sizesOfPurged } from "../../protocol/wire/trash_messages.ts";
 import { countText } from "../../runtime/counts.ts";
 import { mayAsk } from "../../runtime/question.ts";
 import { namesText, sizeText } from "../../sync/words.ts";
@@ -10,15 +10,15 @@ import { confirmDeletion } from "../files/delete.ts";
 import { noteLastCommand } from "../history/last_command.ts";
 import type { PurgeOptions } from "../history/purge.ts";
 import { deletedJson } from "./list_deleted.ts";
-import { findPlace, readBin } from "./read_bin.ts";
+import { findPlace, readTrash } from "./read_trash.ts";
 
 /** Purges a deleted file. Asks before it purges those of a folder, and at a terminal several of one name. */
 export async function purgeDeleted(context: CommandContext, { name, yes, dryRun }: PurgeOptions): Promise<Outcome> {
   context.beginCommand(`purge ${name} --deleted`);
   const prefix = await context.askPast((client) => findPlace(client, name));
   let result = await emptyAll(context, { prefix, totalFiles: Infinity });
-  const { others } = await readBin(context, { command: "purge", prefix });
-  // Files that are deleted during the question stay in the bin.
+  const { others } = await readTrash(context, { command: "purge", prefix });
+  // Files that are deleted during the question stay in the trash.
   const upTo = result.purged.map(({ stamp }) => stamp).sort().at(-1);
   if (upTo !== undefined && !dryRun) {
     const names = result.purged.filter(({ isEarlier }) => !isEarlier).map(({ name }) => name);

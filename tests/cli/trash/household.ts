@@ -1,4 +1,4 @@
-/** Short ways for the tests of the bin and of moves to change a ring, and to look at it. */
+/** Short ways for the tests of the trash and of moves to change a ring, and to look at it. */
 import { assert } from "@std/assert";
 import { encodeReference } from "../../../lib/protocol/records/name.ts";
 import { readText } from "../../../lib/sync/ring_files.ts";
@@ -25,7 +25,7 @@ export async function contents(owner: Owner): Promise<Record<string, string>> {
   return found;
 }
 
-/** The names in the bin. */
+/** The names in the trash. */
 export function bin(owner: Owner, prefix = ""): Promise<string[]> {
   return owner.context().askPast((client) => Array.fromAsync(client.deleted({ prefix }), ({ record }) => record.name));
 }

@@ -12,18 +12,18 @@ import { icon } from "../controls/icon.ts";
 import { ask } from "../controls/question.ts";
 import type { Ring } from "../servers/ring.ts";
 import { element, find } from "../shared/element.ts";
-import { BinList } from "./bin_list.ts";
+import { TrashList } from "./trash_list.ts";
 import type { Deleted } from "./deleted_folders.ts";
 
-/** The parts of the page that the bin uses. */
+/** The parts of the page that the trash uses. */
 interface Page {
   readonly ring: Ring;
   readonly files: { readonly folder: string };
   readonly onDone: (done: Done) => void;
 }
 
-/** The button among the tools of a folder. It has words, as the icon of a bin reads as "delete this folder". */
-export class BinButton {
+/** The button among the tools of a folder. It has words, as the icon of a trash reads as "delete this folder". */
+export class TrashButton {
   readonly #page: Page;
   readonly #button = element(
     "button",
@@ -34,7 +34,7 @@ export class BinButton {
 
   constructor(page: Page) {
     this.#page = page;
-    this.#button.addEventListener("click", () => new BinDialog(page).open());
+    this.#button.addEventListener("click", () => new TrashDialog(page).open());
     find("tools", HTMLElement).append(this.#button);
     // Guests load the other style sheets, too.
     document.head.append(element("link", { rel: "stylesheet", href: ringUrl(home, "bin.css") }));
@@ -47,10 +47,10 @@ export class BinButton {
   }
 }
 
-class BinDialog {
+class TrashDialog {
   readonly #page: Page;
   readonly #folder: string;
-  readonly #list: BinList;
+  readonly #list: TrashList;
   readonly #dialog = element("dialog", { class: "bin", "aria-labelledby": "bin-title" });
   readonly #state = element("p", { class: "soft", role: "status" });
   readonly #progress = element("progress", { "aria-label": "Progress" });
@@ -64,7 +64,7 @@ class BinDialog {
   constructor(page: Page) {
     [this.#page, this.#folder] = [page, page.files.folder];
     const onRestore = (place: string, files?: readonly Deleted[]) => this.#work(() => this.#restore(place, files));
-    this.#list = new BinList({ ring: page.ring, folder: this.#folder, onRestore });
+    this.#list = new TrashList({ ring: page.ring, folder: this.#folder, onRestore });
     this.#restoreAll.addEventListener("click", () => onRestore(this.#folder, this.#files));
     this.#empty.addEventListener("click", () => this.#work(() => this.#purge()));
     this.#empty.hidden = page.ring.status?.rights !== undefined;

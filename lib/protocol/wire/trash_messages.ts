@@ -1,4 +1,4 @@
-/** The requests about the bin, which has the deleted files that can come back, and their answers. */
+/** The requests about the trash, which has the deleted files that can come back, and their answers. */
 import { nameBytesMax, pageBytesMax, pageRecordsMax } from "../../ring/file_record.ts";
 import {
   listOf,
@@ -18,8 +18,8 @@ import { inCommand } from "./history_messages.ts";
 
 const readPlace = textUpTo(nameBytesMax);
 
-/** A page of the bin. */
-export type BinQuery = ObjectOf<typeof query>;
+/** A page of the trash. */
+export type TrashQuery = ObjectOf<typeof query>;
 const query = {
   /** A file, a folder with a slash at its end, or empty for all files. A database counts together with its logs. */
   prefix: readPlace,
@@ -27,7 +27,7 @@ const query = {
   after: readPlace,
 };
 
-export const binRequests = {
+export const trashRequests = {
   /** Lists deleted files, by name. */
   DELETED: objectOf(query, {
     /** Only files that were deleted at this time or later, in milliseconds since 1970. */
@@ -41,7 +41,7 @@ export const binRequests = {
   }),
 };
 
-/** A file in the bin. */
+/** A file in the trash. */
 export type DeletedFile = ReturnType<typeof readDeleted>;
 const readDeleted = objectOf({
   /** The file as it was last. */
@@ -67,7 +67,7 @@ const readPurged = objectOf({ name: readName, stamp: readStamp, size: readCount 
 });
 
 /** A file may have many earlier names, so only their bytes limit some of these lists. */
-export const binAnswers = {
+export const trashAnswers = {
   /** The `files` that a restore brings back. A page may be empty although more follow. */
   DELETED: objectOf({ status: oneOf([200]), files: listOf(readDeleted, pageRecordsMax) }, {
     /** The deleted files whose names later files have taken. Older clients would try to restore them as `files`. */
@@ -82,10 +82,10 @@ export const binAnswers = {
   }, { next: readPlace }),
 };
 
-export type DeletedRequest = Message<typeof binRequests, "DELETED">;
-export type EmptyRequest = Message<typeof binRequests, "EMPTY">;
-export type DeletedAnswer = Message<typeof binAnswers, "DELETED">;
-export type EmptyAnswer = Message<typeof binAnswers, "EMPTY">;
+export type DeletedRequest = Message<typeof trashRequests, "DELETED">;
+export type EmptyRequest = Message<typeof trashRequests, "EMPTY">;
+export type DeletedAnswer = Message<typeof trashAnswers, "DELETED">;
+export type EmptyAnswer = Message<typeof trashAnswers, "EMPTY">;
 
 /** The sizes of the deleted files that go with a name. */
 export function sizesOfPurged({ size, isEarlier, otherSizes = [] }: PurgedName): readonly number[] {

@@ -1,4 +1,4 @@
-/** Plans a restore from the bin. */
+/** Plans a restore from the trash. */
 import type { DeletedFile, PlannedStep } from "../../protocol/requests.ts";
 import { stepTo } from "../history/past_steps.ts";
 

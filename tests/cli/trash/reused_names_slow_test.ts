@@ -1,4 +1,4 @@
-/** The bin and the purge, if several files have had one name, or servers have kept different files. */
+/** The trash and the purge, if several files have had one name, or servers have kept different files. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { startServer } from "../../../lib/server/server.ts";
 import { dateText } from "../../../lib/sync/words.ts";

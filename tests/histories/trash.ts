@@ -1,5 +1,5 @@
 /**
- * The model of the bin and of moves. It works both out from the steps so far.
+ * The model of the trash and of moves. It works both out from the steps so far.
  *
  * It does not know which of two racing writers came first, which of several equal files a mirror has taken for moved,
  * or what a step has written and deleted again. It says nothing about such names.
@@ -9,8 +9,8 @@ import type { Model, Past, Version } from "./model.ts";
 import { isWithin, mountedFolder, parentOf } from "./names.ts";
 import type { Scene } from "./steps/step.ts";
 
-/** The bin at the server of a step. */
-export class BinModel {
+/** The trash at the server of a step. */
+export class TrashModel {
   /** The names whose past is not known exactly. */
   readonly unknown = new Set<string>();
   /** The versions that were moved, each with the version at its new name. */

@@ -1,4 +1,4 @@
-/** Checks the other servers before the bin is emptied (`lib/files/bin/empty_bin.ts`). */
+/** Checks the other servers before the trash is emptied (`lib/files/trash/empty_trash.ts`). */
 import type { ErrorAnswer, ListedMember, StatusAnswer } from "../../protocol/requests.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import { isLive } from "../../ring/membership/member.ts";
