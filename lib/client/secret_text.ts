@@ -1,5 +1,5 @@
 /** Takes a secret that a program has as text. */
-import { clientSecretIn } from "../protocol/own_files/access_key.ts";
+import { clientSecretIn } from "../protocol/internal_files/access_key.ts";
 import { Secret, SecretError } from "../protocol/wire/secret.ts";
 import { RingError } from "./ring_error.ts";
 

@@ -8,7 +8,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { FileAnswer, ListedFile, UnreachedServer } from "../protocol/requests.ts";
 import { BoundedMap } from "../runtime/bounded_map.ts";
 import { commandId } from "../protocol/records/command_id.ts";
-import { isOwnFile } from "../protocol/records/name.ts";
+import { isInternalFile } from "../protocol/records/name.ts";
 import { type Origin } from "../protocol/records/origin.ts";
 
 /** How long changes are collected before they are logged together, in milliseconds. */
@@ -111,10 +111,10 @@ export class ChangeCounter {
 
   /**
    * Counts files that the current client has replaced, or deleted if they have no `sha256`. Returns how many there are
-   * without the ring's own files, which do not count.
+   * without the internal files, which do not count.
    */
   add(files: readonly Pick<ListedFile, "name" | "sha256">[]): number {
-    const changed = files.filter(({ name }) => !isOwnFile(name));
+    const changed = files.filter(({ name }) => !isInternalFile(name));
     const [first] = changed;
     const { by: client, computer } = currentRequester() ?? {};
     if (client === undefined || first === undefined) return changed.length;

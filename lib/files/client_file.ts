@@ -11,7 +11,7 @@ import type { Files, NameOptions } from "./backend.ts";
 import { isOnDisk } from "./folder.ts";
 import { ResourceError } from "./problem.ts";
 
-/** A file in a bucket (`lib/protocol/own_files/mount.ts`). The ring does not know its SHA-256. */
+/** A file in a bucket (`lib/protocol/internal_files/mount.ts`). The ring does not know its SHA-256. */
 export interface BucketFile extends Omit<FileRecord, "sha256"> {
   /** The entity tag that the bucket has given to the content, without quotes: often its MD5. */
   readonly etag: string;

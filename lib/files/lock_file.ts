@@ -1,4 +1,4 @@
-/** The locks of a ring. It stores them in files of its own, as JSON (`ownNames.locks`). */
+/** The locks of a ring. It stores them in files of its own, as JSON (`internalNames.locks`). */
 
 /** A lock. */
 export interface Lock {

@@ -11,7 +11,7 @@
  *
  * The last row is for S3, syncs, mirrors and older releases, where a folder is only the beginning of names.
  */
-import { markerNameOf } from "../protocol/own_files/marker.ts";
+import { markerNameOf } from "../protocol/internal_files/marker.ts";
 import { factOf } from "../protocol/records/facts.ts";
 import { movedFrom, movedTo } from "../protocol/records/move.ts";
 import { depthOf } from "../protocol/records/removal.ts";

@@ -2,7 +2,7 @@
  * Finds out from the lines of one change where a folder moves as a whole. Clients do not name the new folder: they put
  * each content under a new name, and mark the deletion of its old name as `moved`, with the fact `removes`.
  */
-import { placeOf } from "../protocol/own_files/own_files.ts";
+import { placeOf } from "../protocol/internal_files/names.ts";
 import { factOf } from "../protocol/records/facts.ts";
 import { foldersAbove, isWithin } from "../protocol/records/name.ts";
 import { depthOf } from "../protocol/records/removal.ts";

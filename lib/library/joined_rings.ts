@@ -1,7 +1,7 @@
 /** The rings that the user has joined, with `ring join`. */
 import { optional } from "../protocol/field.ts";
-import { clientSecretIn } from "../protocol/own_files/access_key.ts";
-import { computerPassword } from "../protocol/own_files/computer.ts";
+import { clientSecretIn } from "../protocol/internal_files/access_key.ts";
+import { computerPassword } from "../protocol/internal_files/computer.ts";
 import { type Fingerprint, fingerprintsOf, readFingerprints } from "../protocol/wire/fingerprint.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import { type Address, parseAddress } from "../ring/address.ts";

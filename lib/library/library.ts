@@ -10,7 +10,7 @@ import { connectToFirst } from "../client/first_answer.ts";
 import { acceptInvitation } from "../client/invitation.ts";
 import { RingError } from "../client/ring_error.ts";
 import { secretOf } from "../client/secret_text.ts";
-import { isOwnFile, quoteText } from "../protocol/records/name.ts";
+import { isInternalFile, quoteText } from "../protocol/records/name.ts";
 import { longAddress, parseInvitation } from "../protocol/wire/invitation.ts";
 import { HandshakeError } from "../protocol/wire/protocol_error.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
@@ -143,7 +143,7 @@ class ConnectedRing implements Ring {
           next = answer.next;
           if (answer.missed) yield { type: "missed", name: prefix };
           for (const { name, deleted } of answer.files) {
-            if (!isOwnFile(name)) yield { type: deleted ? "delete" : "put", name };
+            if (!isInternalFile(name)) yield { type: deleted ? "delete" : "put", name };
           }
         } catch (error) {
           if (this.#end.signal.aborted) return;

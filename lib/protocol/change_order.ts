@@ -1,5 +1,5 @@
 /** The order in which many files change if that is not possible at one moment. */
-import { placeOf } from "./own_files/own_files.ts";
+import { placeOf } from "./internal_files/names.ts";
 import { foldersOf, isHeadersFile } from "./records/name.ts";
 
 /** Whether a file is a web page. */

@@ -3,8 +3,8 @@
  * nothing: the same program has sent it. A time is a number of milliseconds since 1970, or a text as in ISO 8601.
  */
 import type { FileRecord } from "../ring/file_record.ts";
-import type { AccessKey } from "./own_files/access_key.ts";
-import type { MirrorList } from "./own_files/mirror_list.ts";
+import type { AccessKey } from "./internal_files/access_key.ts";
+import type { MirrorList } from "./internal_files/mirror_list.ts";
 import type { Cover, DatePage } from "./photo_facts.ts";
 import type { Origin } from "./records/origin.ts";
 import type {

@@ -25,8 +25,8 @@ export type {
   MirrorEvent,
   MirrorReport,
   MissingFolder,
-} from "./own_files/mirror_list.ts";
-export type { StoreHabits } from "./own_files/store_habits.ts";
+} from "./internal_files/mirror_list.ts";
+export type { StoreHabits } from "./internal_files/store_habits.ts";
 export type { Series } from "./records/facts.ts";
 export type * from "./wire/trash_messages.ts";
 export type * from "./wire/computer_messages.ts";

@@ -307,6 +307,6 @@ export interface StoredRing extends Omit<SavedRing, "stampCeiling"> {
 /** The numbers of files in a store. Without them, a server notices fewer of the files that it lacks. */
 export interface FileCounts {
   readonly fileCount?: number;
-  /** Without the ring's own files and the first files. */
+  /** Without the internal files and the first files. */
   readonly privateFileCount?: number;
 }

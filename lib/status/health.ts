@@ -9,7 +9,7 @@
  * This file and `*_problems.ts` decide which problems there are. `problem_words.ts` has most of their sentences.
  */
 import { lostNamesMax, problemKinds, problemsMax } from "../protocol/health.ts";
-import type { MirrorList } from "../protocol/own_files/mirror_list.ts";
+import type { MirrorList } from "../protocol/internal_files/mirror_list.ts";
 import type {
   Condition,
   DroppedFiles,

@@ -3,8 +3,8 @@
  * no server can know whether another one will return. They name no file and no folder, as others may read a webhook.
  */
 import { lostFilesMax, type watchedFlags } from "../protocol/health.ts";
-import type { BackupTrouble, ListedBackup } from "../protocol/own_files/backup_states.ts";
-import type { ListedMirror } from "../protocol/own_files/mirror_list.ts";
+import type { BackupTrouble, ListedBackup } from "../protocol/internal_files/backup_states.ts";
+import type { ListedMirror } from "../protocol/internal_files/mirror_list.ts";
 import type { Condition, DroppedEarly, DroppedFiles, Holding, Problem, WebhookState } from "../protocol/requests.ts";
 import { localAddressOf } from "../ring/address.ts";
 import { countText } from "../runtime/counts.ts";

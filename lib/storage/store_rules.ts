@@ -11,7 +11,7 @@
  * with the same sort key are in the order of their bytes (`compareName`).
  */
 import { hash } from "node:crypto";
-import { ownNames } from "../protocol/own_files/own_files.ts";
+import { internalNames } from "../protocol/internal_files/names.ts";
 import { factOf } from "../protocol/records/facts.ts";
 import { assert } from "../ring/assert.ts";
 import {
@@ -103,12 +103,12 @@ export function keptBody(record: FileRecord | undefined): string | undefined {
 export function isContent(record: Pick<FileRecord, "name" | "more">): boolean {
   const { name } = record;
   if (isStaged(name)) return factOf(record, "isContent") === true;
-  return hasVersions(name) || name.startsWith(ownNames.parts);
+  return hasVersions(name) || name.startsWith(internalNames.parts);
 }
 
 /** Whether a file has bytes of an unfinished upload. The claim and the result of an upload of known size have none. */
 export function isPart({ name }: Pick<FileRecord, "name">): boolean {
-  const { parts, claims, finishedUploads } = ownNames;
+  const { parts, claims, finishedUploads } = internalNames;
   return name.startsWith(parts) && !name.startsWith(claims) && !name.startsWith(finishedUploads);
 }
 
@@ -118,12 +118,12 @@ export function isPart({ name }: Pick<FileRecord, "name">): boolean {
  */
 const foldersOutsideQuota = [
   purgedFolder,
-  ownNames.computers,
-  ownNames.computerUses,
-  ownNames.invitations,
-  ownNames.lastCommands,
-  ownNames.certificates,
-  ownNames.mirrors,
+  internalNames.computers,
+  internalNames.computerUses,
+  internalNames.invitations,
+  internalNames.lastCommands,
+  internalNames.certificates,
+  internalNames.mirrors,
 ];
 
 /**

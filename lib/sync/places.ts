@@ -1,5 +1,5 @@
 /** Facts about places in the ring: their folder, their address, and whether they are in a bucket. */
-import { isPublished } from "../protocol/own_files/privacy.ts";
+import { isPublished } from "../protocol/internal_files/privacy.ts";
 import { encodeReference } from "../protocol/records/name.ts";
 import type { Privacy, SiteAddress, StatusAnswer } from "../protocol/requests.ts";
 import type { FileRecord } from "../ring/file_record.ts";

@@ -1,8 +1,8 @@
 /** Public places: finds out what everybody can read, and which folders are private. */
 import type { RingClient } from "../client/client.ts";
-import { isClosing } from "../protocol/own_files/marker.ts";
-import { ownNames, placeOf } from "../protocol/own_files/own_files.ts";
-import { isPublished } from "../protocol/own_files/privacy.ts";
+import { isClosing } from "../protocol/internal_files/marker.ts";
+import { internalNames, placeOf } from "../protocol/internal_files/names.ts";
+import { isPublished } from "../protocol/internal_files/privacy.ts";
 import { foldersOf, isWithin } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 
@@ -30,7 +30,7 @@ export async function findPublic(client: RingClient, names: readonly string[]): 
  */
 export async function findPrivateAbove(client: RingClient, name: string): Promise<string | undefined> {
   for (const above of foldersOf(name)) {
-    const name = ownNames.markers + above;
+    const name = internalNames.markers + above;
     const { value: marker } = await client.list(name, { tombstones: true }).next();
     if (marker?.name.normalize() === name.normalize() && isClosing(marker)) return `${above}/`;
   }
@@ -39,7 +39,7 @@ export async function findPrivateAbove(client: RingClient, name: string): Promis
 
 /** The folders below `prefix` that are private by themselves, each with a slash at its end. */
 export async function listPrivateFolders(client: RingClient, prefix = ""): Promise<ReadonlySet<string>> {
-  const markers = client.list(ownNames.markers + prefix, { tombstones: true });
+  const markers = client.list(internalNames.markers + prefix, { tombstones: true });
   return privateFoldersOf(await Array.fromAsync(markers));
 }
 

@@ -1,7 +1,7 @@
 /** `changeFiles()`: at one moment where that is possible, one by one where it is not. */
 import { assertEquals } from "@std/assert";
 import { type ChangeOptions, type FileChange, findConflicts } from "../../lib/files/change.ts";
-import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../lib/protocol/internal_files/names.ts";
 import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { bytesOf, recordOf } from "../storage/sample.ts";
 import { FakeBackend } from "../web/fake_backend.ts";
@@ -114,8 +114,8 @@ const conflicts: [why: string, stored: string[], put: string[], deleted: string[
   ["no file is below another one", ["a"], ["a/b"], [], ["a/b"]],
   ["a file that is deleted can become a folder", ["a"], ["a/b"], ["a"], []],
   ["names may differ in how accents are encoded", ["e\u0301/b"], ["\u00e9"], [], ["\u00e9"]],
-  ["a folder that a program has created counts", [`${ownNames.markers}a`], ["a"], [], ["a"]],
-  ["also inside a folder that has nothing else", [`${ownNames.markers}a/b`], ["a/b", "a/c", "d/b"], [], ["a/b"]],
+  ["a folder that a program has created counts", [`${internalNames.markers}a`], ["a"], [], ["a"]],
+  ["also inside a folder that has nothing else", [`${internalNames.markers}a/b`], ["a/b", "a/c", "d/b"], [], ["a/b"]],
   ["an inner folder counts", ["a/b/c"], ["a/b", "a/c"], [], ["a/b"]],
 ];
 

@@ -6,7 +6,7 @@ import { visibleFiles } from "../../lib/files/access/visible_files.ts";
 import type { Admin, Files } from "../../lib/files/backend.ts";
 import { StatusError } from "../../lib/files/problem.ts";
 import { overlay } from "../../lib/files/view.ts";
-import { createKey, keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
+import { createKey, keyFileOf } from "../../lib/protocol/internal_files/access_key.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { FakeBackend } from "../web/fake_backend.ts";
 

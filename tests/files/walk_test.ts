@@ -3,7 +3,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { PermittedList } from "../../lib/files/access/no_site_folder/permitted_list.ts";
 import type { ListQuery } from "../../lib/files/backend.ts";
 import { listOrEmpty, listOrThrow, unlessUnlisted, UnlistedError, walk } from "../../lib/files/walk.ts";
-import { markerLine } from "../../lib/protocol/own_files/marker.ts";
+import { markerLine } from "../../lib/protocol/internal_files/marker.ts";
 import { FakeBackend } from "../web/fake_backend.ts";
 
 /** A server with some files, which can list only so many pages. */

@@ -6,7 +6,7 @@ export const deployBugs: readonly PlantedBug[] = [
   {
     name: "a deploy empties a private folder",
     rule: "deploy",
-    file: "lib/protocol/own_files/marker.ts",
+    file: "lib/protocol/internal_files/marker.ts",
     find: "return isClosing(marker) || isMade(marker);",
     replace: "return isMade(marker);",
   },
@@ -69,7 +69,7 @@ export const deployBugs: readonly PlantedBug[] = [
   {
     name: "a deploy deletes the folder of a program for WebDAV",
     rule: "deploy",
-    file: "lib/protocol/own_files/marker.ts",
+    file: "lib/protocol/internal_files/marker.ts",
     find: "return isClosing(marker) || isMade(marker);",
     replace: "return isClosing(marker);",
   },

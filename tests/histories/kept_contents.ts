@@ -21,7 +21,7 @@ const versionsMax = 100;
 /** The most bytes that a version takes besides its content, together with the version of a tombstone. */
 const rowBytes = 1024;
 
-/** The most bytes of the ring's own files, and of files that exist only during a step. */
+/** The most bytes of the internal files, and of files that exist only during a step. */
 const unseenBytes = 8 * 1024;
 
 /** A step that has just ended. */

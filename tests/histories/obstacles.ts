@@ -11,7 +11,7 @@ import { isWriterOf } from "./people.ts";
 import { littleRoomBytes } from "./script.ts";
 import type { Scene } from "./steps/step.ts";
 
-/** The most bytes of the ring's own files. */
+/** The most bytes of the internal files. */
 const ownBytes = 4 * 1024;
 
 /** The exception that lets the ring refuse these writes. `places` are the files and folders that the command names. */

@@ -1,9 +1,9 @@
 /** A view: the files of a ring at one moment, and who can really read them. */
 import { createHash } from "node:crypto";
-import { isClosing } from "../../lib/protocol/own_files/marker.ts";
-import { placeOf } from "../../lib/protocol/own_files/own_files.ts";
+import { isClosing } from "../../lib/protocol/internal_files/marker.ts";
+import { placeOf } from "../../lib/protocol/internal_files/names.ts";
 import { isFromGuest } from "../../lib/protocol/records/guest_files.ts";
-import { isOwnFile } from "../../lib/protocol/records/name.ts";
+import { isInternalFile } from "../../lib/protocol/records/name.ts";
 import { originOf } from "../../lib/protocol/records/origin.ts";
 import { BodyDamagedError } from "../../lib/storage/store.ts";
 import {
@@ -86,7 +86,7 @@ export async function look(
   );
   const bodies = new Map<string, Promise<boolean>>();
   const stored = await Promise.all(
-    all.filter(({ name, deleted }) => !deleted && !isOwnFile(name)).map(async (record) => {
+    all.filter(({ name, deleted }) => !deleted && !isInternalFile(name)).map(async (record) => {
       const { name, stamp, sha256 } = record;
       const hasBody = await bodies.getOrInsertComputed(sha256, () => hasRightBody(server, sha256));
       return { name, stamp, content: contentOf(sha256), hasBody };
@@ -95,7 +95,7 @@ export async function look(
   const mounted = (store?.store.scan({ prefix: storeBucket, limit: recordsMax, tombstones: false }) ?? []).map((
     record,
   ) => ({ ...record, name: record.name.replace(storeBucket, mountedFolder) }));
-  const records = [...listed, ...mounted].filter(({ name }) => !isOwnFile(name));
+  const records = [...listed, ...mounted].filter(({ name }) => !isInternalFile(name));
   const hasSite = server.privacy.site !== undefined;
   const members = [...new Set(stored.flatMap(({ content }) => passwordIn(content)?.member ?? []))];
   const files = records.filter(({ deleted }) => !deleted).map(async (record) => {
@@ -116,7 +116,9 @@ export async function look(
     leftovers,
     leftPictures,
     commands: new Map(
-      listed.filter(({ name }) => !isOwnFile(name)).map((record) => [record.stamp, originOf(record).command ?? ""]),
+      listed.filter(({ name }) => !isInternalFile(name)).map((
+        record,
+      ) => [record.stamp, originOf(record).command ?? ""]),
     ),
     markedFolders: new Set(
       listed.filter(({ deleted }) => !deleted).flatMap(({ name }) => placeOf(name) ?? []).filter(isFolder),

@@ -1,7 +1,7 @@
 /** A server that has not caught up answers with the files of the others, and so with their permissions. */
 import { assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
-import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
+import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../lib/protocol/internal_files/access_key.ts";
 import { withFacts } from "../../lib/protocol/records/facts.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { parseAddress } from "../../lib/ring/address.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { request } from "node:https";
 import { json } from "node:stream/consumers";
-import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
+import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/internal_files/access_key.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { testWithNet } from "../support/permission.ts";
 import { Home } from "./link_home.ts";

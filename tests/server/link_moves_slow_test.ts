@@ -2,8 +2,8 @@
  * Links that follow their folders, at real servers. `../histories/links.ts` has the same rules for random histories.
  */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
-import { decodeLinkNote, linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";
+import { keyFileOf } from "../../lib/protocol/internal_files/access_key.ts";
+import { decodeLinkNote, linkNoteOf } from "../../lib/protocol/internal_files/link_note.ts";
 import { readText } from "../../lib/sync/ring_files.ts";
 import { testWithNet } from "../support/permission.ts";
 import { Home } from "./link_home.ts";

@@ -2,8 +2,8 @@
  * The rights of links and their end, at real servers. `../histories/links.ts` has the same rules for random histories.
  */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
-import { linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";
+import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/internal_files/access_key.ts";
+import { linkNoteOf } from "../../lib/protocol/internal_files/link_note.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { LinkEnds } from "../../lib/server/access/link_ends.ts";
 import { eventually } from "../support/eventually.ts";

@@ -5,7 +5,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { lineOfRecord, lineOfStep } from "../../lib/protocol/change_list.ts";
-import { markerLine } from "../../lib/protocol/own_files/marker.ts";
+import { markerLine } from "../../lib/protocol/internal_files/marker.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { type Acl, withFacts } from "../../lib/protocol/records/facts.ts";
 import type { FileAnswer, ListedFile } from "../../lib/protocol/requests.ts";

@@ -1,8 +1,8 @@
 /** A ring that is private as a whole: at servers that join and return, and for keys. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
-import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
-import { privacyLines, publishedMax } from "../../lib/protocol/own_files/privacy.ts";
+import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../lib/protocol/internal_files/access_key.ts";
+import { privacyLines, publishedMax } from "../../lib/protocol/internal_files/privacy.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
 import { configureLog } from "../../lib/runtime/log.ts";

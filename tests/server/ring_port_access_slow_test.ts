@@ -15,7 +15,7 @@ import { Buffer } from "node:buffer";
 import { assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { encodeList } from "../../lib/protocol/change_list.ts";
-import { clientSecretIn, encodeKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
+import { clientSecretIn, encodeKey, keyFileOf, passwordOf } from "../../lib/protocol/internal_files/access_key.ts";
 import type { ListedFile } from "../../lib/protocol/requests.ts";
 import { HandshakeError } from "../../lib/protocol/wire/handshake.ts";
 import type { Incoming } from "../../lib/protocol/wire/messages.ts";

@@ -5,7 +5,7 @@ import { assert, assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { hash, randomBytes } from "node:crypto";
 import { connect } from "node:net";
-import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../lib/protocol/internal_files/names.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import type { WebOptions } from "../../lib/web/web_options.ts";
@@ -144,7 +144,7 @@ testWithNet("an upload keeps the bytes of a request that hangs, and goes on at a
   assert(stored.bytes.equals(film));
   assertEquals(home.files("trip/")[0]?.modified, 1e12);
   assertEquals(await elsewhere.offsetOf(path), film.length, "the last answer may have been lost");
-  assertEquals([home.names(`${ownNames.parts}open/`), home.names(`${ownNames.parts}bytes/`)], [[], []]);
+  assertEquals([home.names(`${internalNames.parts}open/`), home.names(`${internalNames.parts}bytes/`)], [[], []]);
 });
 
 testWithNet("no upload replaces a file unless it says so, and an equal file is not sent again", async () => {
@@ -228,9 +228,9 @@ testWithNet("an unfinished upload is shown to nobody, and ends with its link", a
   const { path } = await guest.begin("trip/a.txt", "secret text");
   await guest.patch(path, 0, "secret");
   for (const person of [guest, other, new Person(home, {})]) {
-    const { text } = await person.send(`GET _ring/files.json?prefix=${ownNames.parts}`);
+    const { text } = await person.send(`GET _ring/files.json?prefix=${internalNames.parts}`);
     assertEquals(JSON.parse(text).files, []);
-    for (const { name } of home.files(ownNames.parts)) {
+    for (const { name } of home.files(internalNames.parts)) {
       assert((await person.send(`GET ${name}`)).status >= 400);
     }
   }

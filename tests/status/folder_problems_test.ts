@@ -1,6 +1,6 @@
 /** The problems of mirrors and backups: how many there are, how they are dismissed, and their reasons. */
 import { assertEquals } from "@std/assert";
-import type { ListedMirror } from "../../lib/protocol/own_files/mirror_list.ts";
+import type { ListedMirror } from "../../lib/protocol/internal_files/mirror_list.ts";
 import { withoutDismissed } from "../../lib/status/folder_problems.ts";
 import { explainBackup } from "../../lib/status/reasons.ts";
 import { healthWith } from "./seen_servers.ts";

@@ -1,7 +1,7 @@
 /** When problems are sent. */
 import { assertEquals } from "@std/assert";
 import { problemKinds } from "../../lib/protocol/health.ts";
-import type { ListedMirror } from "../../lib/protocol/own_files/mirror_list.ts";
+import type { ListedMirror } from "../../lib/protocol/internal_files/mirror_list.ts";
 import type { HealthFacts } from "../../lib/status/health.ts";
 import { ProblemNews, type Told } from "../../lib/status/news.ts";
 import { readPage } from "../support/manual_pages.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { randomBytes } from "node:crypto";
 import { DatabaseSync } from "node:sqlite";
-import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../lib/protocol/internal_files/names.ts";
 import { stagingFolder } from "../../lib/ring/file_record.ts";
 import { RecordWriter } from "../../lib/storage/database/record_writer.ts";
 import { fullError } from "../../lib/storage/system/disk_error.ts";
@@ -82,7 +82,7 @@ const openEnded: Record<string, (store: DiskStore, bytes: number) => Promise<unk
   async "in parts"(store, bytes) {
     for (let n = 0; n < bytes / (100 * kB); n++) {
       const body = await send(store, 100 * kB, { size: 100 * kB, isInParts: true });
-      store.write([{ record: recordOf(`${ownNames.parts}1/${n}`, { stamp: nextStamp(), body }) }]);
+      store.write([{ record: recordOf(`${internalNames.parts}1/${n}`, { stamp: nextStamp(), body }) }]);
     }
   },
 };
@@ -172,7 +172,7 @@ testInDirectory(
 const unfinished: Record<string, (store: DiskStore) => Promise<unknown>> = {
   "an upload that is under way": (store) => store.createBody({}).write(randomBytes(1900 * kB)),
   "the staged file of a deploy": (store) => put(store, `${stagingFolder}1`, randomBytes(1900 * kB)),
-  "the part of an upload of S3": (store) => put(store, `${ownNames.parts}1/1`, randomBytes(1900 * kB)),
+  "the part of an upload of S3": (store) => put(store, `${internalNames.parts}1/1`, randomBytes(1900 * kB)),
 };
 
 for (const [what, begin] of Object.entries(unfinished)) {

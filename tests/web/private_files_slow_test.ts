@@ -3,8 +3,8 @@
  * `files/passwords_test.ts` has the same for passwords.
  */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { encodeKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
-import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
+import { encodeKey, keyFileOf, passwordOf } from "../../lib/protocol/internal_files/access_key.ts";
+import { internalNames } from "../../lib/protocol/internal_files/names.ts";
 import { withFacts } from "../../lib/protocol/records/facts.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { emptySha256 } from "../../lib/ring/file_record.ts";
@@ -83,7 +83,7 @@ async function openVault(options: WebOptions): Promise<{ site: OpenSite; key: st
   if (!options.isPrivate) {
     await backend.request({
       type: "PUT",
-      item: `${ownNames.markers}vault`,
+      item: `${internalNames.markers}vault`,
       sha256: emptySha256,
       size: 0,
       contentType: "",
@@ -213,7 +213,7 @@ testWithNet("events about a private folder and its locks are only for its owner"
   const listeners = [read({}), read(basic("ring", secretText))];
   await eventually(() => site.underWay === 2, { what: "two listeners" });
   const lock = JSON.stringify([{ token: "1", until: Date.now() + 60_000 }]);
-  for (const name of ["vault/new", `${ownNames.locks}vault`, `${ownNames.locks}vault/new`, "open/last"]) {
+  for (const name of ["vault/new", `${internalNames.locks}vault`, `${internalNames.locks}vault/new`, "open/last"]) {
     backend.put(name, lock);
   }
   const received = await Promise.all(listeners);

@@ -1,6 +1,6 @@
 /** A ring that is private as a whole, at each door of HTTP. */
 import { assertEquals } from "@std/assert";
-import { privateRingName } from "../../lib/protocol/own_files/privacy.ts";
+import { privateRingName } from "../../lib/protocol/internal_files/privacy.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { testWithNet } from "../support/permission.ts";
 import { openSite } from "./open_site.ts";

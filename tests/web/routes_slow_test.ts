@@ -3,7 +3,7 @@
  * After a deliberate change, run this test with `RECORD=1`, and read the difference.
  */
 import { assertEquals } from "@std/assert";
-import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/own_files/access_key.ts";
+import { createKey, keyFileOf, passwordOf } from "../../lib/protocol/internal_files/access_key.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import type { WebOptions } from "../../lib/web/web_options.ts";
 import { needs } from "../support/permission.ts";

@@ -1,9 +1,9 @@
 /** Shares: links that give people access to one folder, and folders to which people add files. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { createKey, decodeKey, encodeKey, keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
-import { linkNoteOf } from "../../lib/protocol/own_files/link_note.ts";
-import { markerLine } from "../../lib/protocol/own_files/marker.ts";
-import { linesOfPrivacy } from "../../lib/protocol/own_files/privacy.ts";
+import { createKey, decodeKey, encodeKey, keyFileOf } from "../../lib/protocol/internal_files/access_key.ts";
+import { linkNoteOf } from "../../lib/protocol/internal_files/link_note.ts";
+import { markerLine } from "../../lib/protocol/internal_files/marker.ts";
+import { linesOfPrivacy } from "../../lib/protocol/internal_files/privacy.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { emptySha256 } from "../../lib/ring/file_record.ts";
 import { stampLast } from "../../lib/ring/stamp.ts";

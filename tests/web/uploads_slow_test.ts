@@ -1,7 +1,7 @@
 /** The limits of unfinished uploads. */
 import { assertEquals } from "@std/assert";
 import { openUploadsMax, partsMax } from "../../lib/files/uploads/resumable.ts";
-import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../lib/protocol/internal_files/names.ts";
 import { testWithNet } from "../support/permission.ts";
 import { openSite } from "./open_site.ts";
 
@@ -16,7 +16,7 @@ testWithNet("a client has a limited number of unfinished uploads, and each of pa
     });
   const id = (await begin()).header("location");
   for (let offset = 0; offset < partsMax; offset++) {
-    site.backend.put(`${ownNames.parts}bytes/ring/${id}/${`${offset}`.padStart(16, "0")}`, "x");
+    site.backend.put(`${internalNames.parts}bytes/ring/${id}/${`${offset}`.padStart(16, "0")}`, "x");
   }
   const patch = await site.ask({
     method: "PATCH",
@@ -26,7 +26,7 @@ testWithNet("a client has a limited number of unfinished uploads, and each of pa
   });
   assertEquals(patch.status, 413);
   for (let count = 2; count < openUploadsMax; count++) {
-    site.backend.put(`${ownNames.parts}open/ring/${count}`, "{}");
+    site.backend.put(`${internalNames.parts}open/ring/${count}`, "{}");
   }
   assertEquals([(await begin()).status, (await begin()).status], [201, 429]);
 });

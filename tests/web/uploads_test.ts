@@ -9,8 +9,8 @@ import { keyFiles } from "../../lib/files/access/key_files.ts";
 import { visibleFiles } from "../../lib/files/access/visible_files.ts";
 import { makeUploadId } from "../../lib/files/uploads/parts.ts";
 import { sweepUploads } from "../../lib/files/uploads/resumable.ts";
-import { createKey, keyFileOf } from "../../lib/protocol/own_files/access_key.ts";
-import { ownNames } from "../../lib/protocol/own_files/own_files.ts";
+import { createKey, keyFileOf } from "../../lib/protocol/internal_files/access_key.ts";
+import { internalNames } from "../../lib/protocol/internal_files/names.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { testWithNet } from "../support/permission.ts";
 import { FakeBackend } from "./fake_backend.ts";
@@ -22,24 +22,24 @@ Deno.test("a sweep deletes the uploads that are a day old or have lost their lin
     const rights = { name, read: [], write: ["a/"], isLink: true, ...(until && { until }) } as const;
     const { stamp } = backend.put(keyFileOf(name), createKey(rights).body);
     const upload = { name: "a/film", size: 9, key: { name, stamp } };
-    backend.put(`${ownNames.parts}open/${name}/1`, JSON.stringify(upload));
-    backend.put(`${ownNames.parts}bytes/${name}/1/0`, "part");
+    backend.put(`${internalNames.parts}open/${name}/1`, JSON.stringify(upload));
+    backend.put(`${internalNames.parts}bytes/${name}/1/0`, "part");
   };
   for (const name of ["idle", "slow"]) begin(name);
-  backend.put(`${ownNames.parts}done/idle/2`, "{}");
+  backend.put(`${internalNames.parts}done/idle/2`, "{}");
   // Moves the clock of the backend from 2023 to the present.
   backend.delete("other", { at: Date.now() });
-  backend.put(`${ownNames.parts}bytes/slow/1/4`, "part");
-  backend.put(`${ownNames.parts}bytes/cancelled/1/0`, "part");
-  backend.put(`${ownNames.parts}done/slow/2`, "{}");
+  backend.put(`${internalNames.parts}bytes/slow/1/4`, "part");
+  backend.put(`${internalNames.parts}bytes/cancelled/1/0`, "part");
+  backend.put(`${internalNames.parts}done/slow/2`, "{}");
   const multipart = `${makeUploadId()}/00001`;
-  for (const name of [multipart, `${"0".repeat(29)}/00001`]) backend.put(ownNames.parts + name, "part");
+  for (const name of [multipart, `${"0".repeat(29)}/00001`]) backend.put(internalNames.parts + name, "part");
   begin("expired", 1);
   begin("ended");
   backend.delete(keyFileOf("ended"));
   await sweepUploads(backend);
-  const left = await backend.list({ prefix: ownNames.parts, limit: 100 }) ?? [];
-  assertEquals(left.map(({ name }) => name.slice(ownNames.parts.length)), [multipart, ...[
+  const left = await backend.list({ prefix: internalNames.parts, limit: 100 }) ?? [];
+  assertEquals(left.map(({ name }) => name.slice(internalNames.parts.length)), [multipart, ...[
     "bytes/slow/1/0",
     "bytes/slow/1/4",
     "done/slow/2",
@@ -49,7 +49,7 @@ Deno.test("a sweep deletes the uploads that are a day old or have lost their lin
 
 Deno.test("only a client that knows the ID of an upload of S3 lists its parts", async () => {
   const backend = new FakeBackend();
-  const folder = `${ownNames.parts}${makeUploadId()}/`;
+  const folder = `${internalNames.parts}${makeUploadId()}/`;
   backend.put(`${folder}00001`, "private");
   const { key, body } = createKey({ name: "ada", read: [], write: ["a/"] });
   const [record, secret] = [backend.put(keyFileOf("ada"), body), new Secret(Secret.generate())];
@@ -57,7 +57,7 @@ Deno.test("only a client that knows the ID of an upload of S3 lists its parts", 
   for (const files of views) {
     const count = async (prefix: string) =>
       (await files.list({ prefix, limit: 9 }))?.filter(({ name }) => name.startsWith(folder)).length;
-    const prefixes = ["_ring/", ownNames.parts, folder.slice(0, -2), folder];
+    const prefixes = ["_ring/", internalNames.parts, folder.slice(0, -2), folder];
     assertEquals(await Promise.all(prefixes.map(count)), [0, 0, 0, 1]);
   }
 });

@@ -1,9 +1,9 @@
 /** Lists and removes what has ended with the former secret: keys, links, logins, computers and their invitations. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { type AccessKey, keyNameError, linkDaysMax, placeOfLink } from "../../protocol/own_files/access_key.ts";
-import { type Computer, decodeComputer, encodeComputer, isActive } from "../../protocol/own_files/computer.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { type AccessKey, keyNameError, linkDaysMax, placeOfLink } from "../../protocol/internal_files/access_key.ts";
+import { type Computer, decodeComputer, encodeComputer, isActive } from "../../protocol/internal_files/computer.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import { printable, quoteText } from "../../protocol/records/name.ts";
 import { findRecord, readText, unlessMissing } from "../../sync/ring_files.ts";
 import { shellWord, sizeText } from "../../sync/words.ts";
@@ -38,12 +38,12 @@ export async function removeEndedAccess(
 }
 
 async function removeFiles(client: RingClient, kept: string | undefined): Promise<void> {
-  const { keys, logins, computerUses, invitations } = ownNames;
-  for (const prefix of [keys, logins, ownNames.computers, computerUses, invitations]) {
+  const { keys, logins, computerUses, invitations } = internalNames;
+  for (const prefix of [keys, logins, internalNames.computers, computerUses, invitations]) {
     for (const { name } of await Array.fromAsync(client.list(prefix))) {
-      if (kept !== undefined && name === ownNames.computers + kept) {
+      if (kept !== undefined && name === internalNames.computers + kept) {
         await noteSecret(client, { id: kept, invitation: 0 });
-      } // Skips the subfolders, which have other own files of the ring.
+      } // Skips the subfolders, which have other internal files of the ring.
       else if (!name.includes("/", prefix.length)) await unlessMissing(client.delete(name));
     }
   }
@@ -51,7 +51,7 @@ async function removeFiles(client: RingClient, kept: string | undefined): Promis
 
 /** Notes in the file of a computer, if the ring has one, that it has had the secret, and these other changes. */
 export async function noteSecret(client: RingClient, changes: Partial<Computer> & Pick<Computer, "id">): Promise<void> {
-  const record = await findRecord(client, ownNames.computers + changes.id);
+  const record = await findRecord(client, internalNames.computers + changes.id);
   const computer = record && decodeComputer(await readText(client, record.name));
   if (record === undefined || computer === undefined) return;
   const body = new TextEncoder().encode(encodeComputer({ ...computer, ...changes, hadSecret: true }));
@@ -60,7 +60,7 @@ export async function noteSecret(client: RingClient, changes: Partial<Computer> 
 
 async function listOtherComputers(client: RingClient, kept: string | undefined): Promise<readonly string[]> {
   const names: string[] = [];
-  for (const { name } of await Array.fromAsync(client.list(ownNames.computers))) {
+  for (const { name } of await Array.fromAsync(client.list(internalNames.computers))) {
     const computer = decodeComputer(await unlessMissing(readText(client, name)));
     if (computer !== undefined && isActive(computer) && computer.id !== kept) names.push(computer.name);
   }
@@ -69,8 +69,8 @@ async function listOtherComputers(client: RingClient, kept: string | undefined):
 
 async function listKeyLines(client: RingClient): Promise<readonly string[]> {
   const lines: string[] = [];
-  for (const record of await Array.fromAsync(client.list(ownNames.keys))) {
-    if (keyNameError(record.name.slice(ownNames.keys.length)) !== undefined) continue;
+  for (const record of await Array.fromAsync(client.list(internalNames.keys))) {
+    if (keyNameError(record.name.slice(internalNames.keys.length)) !== undefined) continue;
     const { key, until = 0, hasLostPlace } = await unlessMissing(readKeyNow(client, record)) ?? {};
     if (key !== undefined && !hasLostPlace && until > Date.now()) lines.push(lineOf({ ...key, until }));
   }

@@ -1,11 +1,11 @@
 /**
  * `ring key`: makes, lists and removes keys, which give access to some folders
- * (`lib/protocol/own_files/access_key.ts`).
+ * (`lib/protocol/internal_files/access_key.ts`).
  */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { type AccessKey, decodeKey, keyFileOf, keyNameError } from "../../protocol/own_files/access_key.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { type AccessKey, decodeKey, keyFileOf, keyNameError } from "../../protocol/internal_files/access_key.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import { foldersAbove, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { entranceOf } from "../../protocol/wire/entrances.ts";
 import { computerIn } from "../../protocol/wire/secret.ts";
@@ -189,7 +189,7 @@ async function reportIfMistyped(
   client: RingClient,
   { context, folder }: { context: CommandContext; folder: string },
 ): Promise<void> {
-  if (folder === "" || await findRecord(client, ownNames.markers + folder.slice(0, -1))) return;
+  if (folder === "" || await findRecord(client, internalNames.markers + folder.slice(0, -1))) return;
   const { mounts = [] } = await client.status();
   if (mounts.some((mount) => folder.startsWith(mount))) return;
   for await (const _ of client.list(folder)) return;
@@ -204,11 +204,11 @@ async function reportIfMistyped(
 }
 
 async function listKeys(client: RingClient, context: CommandContext): Promise<JsonFields> {
-  const stored = await Array.fromAsync(client.list(ownNames.keys));
-  const records = stored.filter(({ name }) => !name.startsWith(ownNames.mounts));
+  const stored = await Array.fromAsync(client.list(internalNames.keys));
+  const records = stored.filter(({ name }) => !name.startsWith(internalNames.mounts));
   const keys = [];
   for (const record of records) {
-    const name = record.name.slice(ownNames.keys.length);
+    const name = record.name.slice(internalNames.keys.length);
     const made = new Date(modifiedAt(record, Date.now()));
     const rights = await describeRights(client, record);
     context.print([dateText(made), name, ...rights].join("  "));

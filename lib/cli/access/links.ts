@@ -11,7 +11,7 @@ import {
   linkDaysMax,
   passwordOf,
   placeOfLink,
-} from "../../protocol/own_files/access_key.ts";
+} from "../../protocol/internal_files/access_key.ts";
 import {
   decodeLinkNote,
   decodeMoveNotes,
@@ -19,12 +19,12 @@ import {
   type LinkNote,
   linkNoteOf,
   moveNotesOf,
-} from "../../protocol/own_files/link_note.ts";
-import { decodeLinkTime, linkTimeOf } from "../../protocol/own_files/link_time.ts";
-import { markerNameOf } from "../../protocol/own_files/marker.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
-import { isTopFolder } from "../../protocol/own_files/privacy.ts";
-import { isOwnFile } from "../../protocol/records/name.ts";
+} from "../../protocol/internal_files/link_note.ts";
+import { decodeLinkTime, linkTimeOf } from "../../protocol/internal_files/link_time.ts";
+import { markerNameOf } from "../../protocol/internal_files/marker.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
+import { isTopFolder } from "../../protocol/internal_files/privacy.ts";
+import { isInternalFile } from "../../protocol/records/name.ts";
 import type { Privacy } from "../../protocol/requests.ts";
 import { pageAddress } from "../../protocol/wire/entrances.ts";
 import { linkReferenceOf } from "../../protocol/wire/link_ticket.ts";
@@ -52,7 +52,7 @@ export function linkIn(given: GivenFlags, key: NewKey): NewKey {
   if (key.read.length + key.write.length + add.length === 0 || others.length > 0) {
     throw fail("A link needs exactly one folder: name it with --read, --add-to or --write");
   }
-  if (isOwnFile(folder)) throw fail("This folder is reserved for the ring's internal files: choose another one");
+  if (isInternalFile(folder)) throw fail("This folder is reserved for the ring's internal files: choose another one");
   const [isWriter, hidesPlaces] = [key.write.length > 0, given.has("hide-places")];
   if (isWriter && hidesPlaces) throw fail("--hide-places cannot be given with --write: use --read or --add-to");
   const days = given.has("days") ? Number(given.value("days")?.text) : undefined;
@@ -88,7 +88,7 @@ export async function readKeyNow(
   client: RingClient,
   record: FileRecord,
 ): Promise<{ key: AccessKey | undefined; until: number; hasLostPlace: boolean }> {
-  const name = record.name.slice(ownNames.keys.length);
+  const name = record.name.slice(internalNames.keys.length);
   const stored = decodeKey(name, await readText(client, record.name), record);
   const note = stored?.isLink ? await readLastNote(client, { name, stamp: record.stamp }) : undefined;
   const key = stored && atPlace(stored, note?.place);

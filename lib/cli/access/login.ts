@@ -1,8 +1,8 @@
 /** `ring login`: prints a link that logs a browser in, lists and ends logins, and chooses the origin of the page. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { currentLogins, decodeLogin, isLoginId, type StoredLogin } from "../../protocol/own_files/login_files.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { currentLogins, decodeLogin, isLoginId, type StoredLogin } from "../../protocol/internal_files/login_files.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { pageAddress } from "../../protocol/wire/entrances.ts";
 import { makeLoginUrl } from "../../protocol/wire/token.ts";
@@ -93,13 +93,13 @@ async function printLink(context: CommandContext, given: GivenFlags): Promise<Js
 
 async function listLogins(client: RingClient, context: CommandContext): Promise<JsonFields> {
   const stored: StoredLogin[] = [];
-  for (const { name } of await Array.fromAsync(client.list(ownNames.logins))) {
+  for (const { name } of await Array.fromAsync(client.list(internalNames.logins))) {
     const text = await unlessMissing(readText(client, name));
     const login = text === undefined ? undefined : decodeLogin(text);
     if (login !== undefined) stored.push(login);
   }
-  const keys = await Array.fromAsync(client.list(ownNames.keys), ({ name }) => name);
-  const logins = currentLogins(stored, (name) => keys.includes(ownNames.keys + name));
+  const keys = await Array.fromAsync(client.list(internalNames.keys), ({ name }) => name);
+  const logins = currentLogins(stored, (name) => keys.includes(internalNames.keys + name));
   for (const { id, since, browser, client, user } of logins) {
     const key = user === undefined ? [] : [`key ${user}`];
     context.print([id, dateText(new Date(since)), client, browser, ...key].join("  "));
@@ -129,7 +129,7 @@ async function endLogin(client: RingClient, context: CommandContext, given: Give
   const id = given.argument.text;
   const unknown = `There is no login ${quoteText(id)}; \`ring login list\` shows them`;
   if (!isLoginId(id)) throw new UsageError(unknown, "ring login");
-  if (await unlessMissing(client.delete(ownNames.logins + id)) === undefined) {
+  if (await unlessMissing(client.delete(internalNames.logins + id)) === undefined) {
     throw new RingError("notFound", unknown);
   }
   context.print(`ended ${id}`);
@@ -137,7 +137,7 @@ async function endLogin(client: RingClient, context: CommandContext, given: Give
 }
 
 async function separatePage(client: RingClient, context: CommandContext): Promise<JsonFields> {
-  await client.put(ownNames.separatePage, { size: 0, body: new Uint8Array(), modified: Date.now() });
+  await client.put(internalNames.separatePage, { size: 0, body: new Uint8Array(), modified: Date.now() });
   const { page } = await client.status();
   if (page === undefined) {
     context.remark(`The ring has stored this, but this server runs ${releasesWithout("page")}, or has no page`);
@@ -156,7 +156,7 @@ async function sharePage(client: RingClient, context: CommandContext): Promise<J
       "A ring with a site folder always has its page at a port of its own; behind a proxy, use --page-url",
     );
   }
-  await unlessMissing(client.delete(ownNames.separatePage));
+  await unlessMissing(client.delete(internalNames.separatePage));
   context.remark(
     "The page is served with the site, so every script of the site can use your login. " +
       "Log in again with `ring login`; `ring login separate` takes this back",

@@ -1,7 +1,7 @@
 /** `ring private` and `ring public`: say and change who may read a folder or a file. */
 import type { RingClient } from "../../client/client.ts";
 import type { ReaderMap } from "../../client/reader_map.ts";
-import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
+import { isPublished, isPublishedAlone } from "../../protocol/internal_files/privacy.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
 import { foldersOf, isFolderName, isHeadersFile, isWithin, quotePath, quoteText } from "../../protocol/records/name.ts";
 import type { Privacy } from "../../protocol/requests.ts";

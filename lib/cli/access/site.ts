@@ -1,7 +1,7 @@
 /** `ring site`: says which folder is the site, gives a ring a site folder, or takes that back. */
 import { collectFiles } from "../../client/files_limit.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
-import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
+import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { folderAbove, foldersAbove, quoteText, topOf } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
@@ -118,7 +118,7 @@ export async function setSite(
   if (done === undefined) return printSite(context, await context.status());
   const { plan, survey } = done;
   // The page keeps its own origin even if the ring loses its site folder.
-  await context.ask((client) => client.put(ownNames.separatePage, { size: 0, body: new Uint8Array() }));
+  await context.ask((client) => client.put(internalNames.separatePage, { size: 0, body: new Uint8Array() }));
   const files = await context.ask((client) => collectFiles(client.list()));
   await removeEmptied(context, { plan, survey, files });
   await noteLastCommand(context, `site ${site}`);

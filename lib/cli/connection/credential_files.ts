@@ -2,7 +2,7 @@
  * The files that prove who may use a ring: its secret (`--secret-file`), and certificates and keys for TLS (`--tls-…`).
  */
 import { optional } from "../../protocol/field.ts";
-import { clientSecretIn } from "../../protocol/own_files/access_key.ts";
+import { clientSecretIn } from "../../protocol/internal_files/access_key.ts";
 import { Credentials, CredentialsError, type CredentialTexts } from "../../protocol/wire/credentials.ts";
 import { Secret, SecretError } from "../../protocol/wire/secret.ts";
 import { readVariable } from "../../runtime/permissions.ts";

@@ -2,7 +2,7 @@
  * Access to a bucket: its key, region and authority, for `ring mount`. They come from the environment variables that
  * other programs for S3 read, or from the terminal.
  */
-import type { BucketLocation, MountCredentials } from "../../protocol/own_files/mount.ts";
+import type { BucketLocation, MountCredentials } from "../../protocol/internal_files/mount.ts";
 import { readVariable } from "../../runtime/permissions.ts";
 import { askLine, mayAsk } from "../../runtime/question.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";

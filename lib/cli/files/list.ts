@@ -4,8 +4,8 @@ import { assertFewEnough } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { ownerText, type PlacedLock, readLocks } from "../../files/lock_file.ts";
 import { optional } from "../../protocol/field.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
-import { isPublished, isPublishedAlone } from "../../protocol/own_files/privacy.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
+import { isPublished, isPublishedAlone } from "../../protocol/internal_files/privacy.ts";
 import { foldersAbove, isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
 import type { Privacy, StatusAnswer } from "../../protocol/requests.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
@@ -119,7 +119,7 @@ function recordJson(record: FileRecord): Record<string, unknown> {
 function listLocks(context: CommandContext, { prefix }: ListOptions): Promise<Outcome> {
   return context.ask(async (client) => {
     const locks: Record<string, unknown>[] = [];
-    for await (const { name } of client.list(ownNames.locks + prefix)) {
+    for await (const { name } of client.list(internalNames.locks + prefix)) {
       for (const lock of await locksIn(client, name)) {
         const { path, isShared, isDeep, until } = lock;
         const owner = ownerText(lock);
@@ -135,7 +135,7 @@ async function locksIn(client: RingClient, name: string): Promise<readonly Place
   const text = await unlessMissing(readText(client, name));
   // The lock has ended in the meantime.
   if (text === undefined) return [];
-  return readLocks(text).map((lock) => ({ ...lock, path: name.slice(ownNames.locks.length) }));
+  return readLocks(text).map((lock) => ({ ...lock, path: name.slice(internalNames.locks.length) }));
 }
 
 /** A file of the ring. */

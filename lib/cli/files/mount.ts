@@ -1,6 +1,6 @@
 /**
  * `ring mount` and `ring unmount`: keep the files of a folder in a bucket of another store
- * (`lib/protocol/own_files/mount.ts`).
+ * (`lib/protocol/internal_files/mount.ts`).
  */
 import { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
@@ -14,8 +14,8 @@ import {
   mountedFolderOf,
   mountFileOf,
   parseBucketLocation,
-} from "../../protocol/own_files/mount.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+} from "../../protocol/internal_files/mount.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import type { StoreHabits } from "../../protocol/requests.ts";
 import { reachableAddresses } from "../../protocol/wire/entrances.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
@@ -131,7 +131,7 @@ async function listMounts(context: CommandContext): Promise<JsonFields> {
 async function readMounts(
   client: RingClient,
 ): Promise<readonly { readonly folder: string; readonly location: BucketLocation | undefined }[]> {
-  const records = await Array.fromAsync(client.list(ownNames.mounts));
+  const records = await Array.fromAsync(client.list(internalNames.mounts));
   return await Promise.all(records.map(async ({ name }) => {
     const folder = mountedFolderOf(name);
     return { folder, location: decodeMount(folder, await readText(client, name), undefined) };
@@ -240,7 +240,7 @@ async function tryMount(
   }
   if (habits !== undefined) await put(client, await encode(habits));
   // Marks the folder, so that the lists of the folder above show it.
-  const marker = ownNames.markers + folder.slice(0, -1);
+  const marker = internalNames.markers + folder.slice(0, -1);
   const empty = { size: 0, body: new Uint8Array(0), replaces: "" };
   await client.put(marker, empty).catch((error: unknown) => {
     if (!(error instanceof RingError && error.kind === "conflict")) throw error;

@@ -6,7 +6,7 @@ import { basename } from "node:path/posix";
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isFolderName, isHeadersFile, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
@@ -191,6 +191,6 @@ async function assertProtected(
 
 /** Whether only clients with the secret can read a folder. The setting belongs to the top folder that it is in. */
 async function isPrivate(client: RingClient, folder: string): Promise<boolean> {
-  const marker = await findRecord(client, ownNames.markers + folder.slice(0, folder.indexOf("/")));
+  const marker = await findRecord(client, internalNames.markers + folder.slice(0, folder.indexOf("/")));
   return marker !== undefined && factOf(marker, "acl") === "private";
 }

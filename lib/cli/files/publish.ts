@@ -3,7 +3,7 @@ import { collectFiles } from "../../client/files_limit.ts";
 import { ReaderMap } from "../../client/reader_map.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { hasPreviewOrigin, isPreviewHost, runsWorkers } from "../../files/site/service_workers.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { addMounted, ruledFolders } from "../../sync/access/readers_report.ts";

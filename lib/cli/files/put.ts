@@ -4,7 +4,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { headersProblem } from "../../files/site/site_headers.ts";
 import { isPage } from "../../protocol/change_order.ts";
 import { optional } from "../../protocol/field.ts";
-import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { isHeadersFile } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { askReaders, foreseeLocks, ruledFolders } from "../../sync/access/readers_report.ts";

@@ -3,7 +3,7 @@
  * (`deploy_plan.ts` beside it), and then carries out or prints the steps (`sync_steps.ts`).
  */
 import { basename, join, resolve } from "node:path";
-import { isOwnFile, nameError, quotePath } from "../../protocol/records/name.ts";
+import { isInternalFile, nameError, quotePath } from "../../protocol/records/name.ts";
 import { describeMissing, planDeploy, restBefore, restMs } from "../../sync/deploy/deploy_plan.ts";
 import { findMisplacedRules } from "../../sync/deploy/misplaced_rules.ts";
 import { needsForecast, planReaders } from "../../sync/deploy/no_site_folder/deploy_readers.ts";
@@ -13,7 +13,7 @@ import { findPublishedOfOtherHosts } from "../../sync/deploy/other_hosts.ts";
 import { findIgnoredPasswords, findPasswordGaps } from "../../sync/deploy/password_gaps.ts";
 import { WatchedFolder } from "../../sync/folder/watched_folder.ts";
 import { ArgumentError, LocalError, localFailure } from "../../sync/local_error.ts";
-import { ownFolder } from "../../sync/mirror/notice/local_tree.ts";
+import { internalFolder } from "../../sync/mirror/notice/local_tree.ts";
 import { compareAndChange } from "../../sync/send/compare_again.ts";
 import { isOfRing } from "../../sync/send/send.ts";
 import { isUpload } from "../../sync/send/step.ts";
@@ -160,9 +160,9 @@ async function assertIsSite(
   { folder, site }: { folder: string; site: string },
 ): Promise<void> {
   const name = `${basename(resolve(folder)).normalize()}/`;
-  const isOther = name !== site && nameError(name.slice(0, -1)) === undefined && !isOwnFile(name) &&
+  const isOther = name !== site && nameError(name.slice(0, -1)) === undefined && !isInternalFile(name) &&
     !(await context.ask((client) => client.list(name).next())).done;
-  if (!isOther && statOf(join(folder, ownFolder)) === undefined) return;
+  if (!isOther && statOf(join(folder, internalFolder)) === undefined) return;
   const reason = isOther ? `the ring has a folder ${name}` : "it is a mirror";
   throw new LocalError(
     `Nothing was synced: ${quotePath(folder)} would replace the site, and be public, but ${reason}. ` +

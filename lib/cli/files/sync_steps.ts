@@ -2,7 +2,7 @@
 import { RingError } from "../../client/ring_error.ts";
 import { isWorkerName } from "../../files/site/service_workers.ts";
 import { optional } from "../../protocol/field.ts";
-import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import type { ExclusionReason } from "../../protocol/records/excluded_names.ts";
 import { isHashedName } from "../../protocol/records/hashed_name.ts";
 import { isHeadersFile, quotePath } from "../../protocol/records/name.ts";

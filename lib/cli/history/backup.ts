@@ -1,6 +1,6 @@
 /** `ring backup`: makes a local folder equal to the ring (`lib/sync/backup/backup.ts`). */
 import { dirname } from "node:path";
-import { isOwnFile } from "../../protocol/records/name.ts";
+import { isInternalFile } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { askYesNo, mayAsk } from "../../runtime/question.ts";
@@ -168,7 +168,7 @@ function reportLack(
 ): { readonly kept?: readonly string[]; readonly uncompared?: readonly string[] } {
   const { address, members, completeness } = next.ring.status;
   const server = localAddressOf(address);
-  const kept = next.kept.map(({ name }) => name).filter((name) => !isOwnFile(name));
+  const kept = next.kept.map(({ name }) => name).filter((name) => !isInternalFile(name));
   const uncompared = members.filter(({ id }) => completeness?.uncompared.includes(id))
     .map(({ name, address }) => name ?? localAddressOf(address));
   if (uncompared.length > 0) {

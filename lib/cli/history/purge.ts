@@ -1,5 +1,5 @@
 /** `ring purge`: deletes a file, or the files of a folder, with all versions (`lib/sync/purge.ts`). */
-import type { ListedMirror } from "../../protocol/own_files/mirror_list.ts";
+import type { ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
 import { isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { stampMillis } from "../../ring/stamp.ts";

@@ -3,7 +3,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { keepMovedFiles } from "../../files/history/past_steps.ts";
 import { optional } from "../../protocol/field.ts";
-import { emptyMirrorList, type ListedMirror } from "../../protocol/own_files/mirror_list.ts";
+import { emptyMirrorList, type ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
 import { isCommandIdStart } from "../../protocol/records/command_id.ts";
 import { isFolderName, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";

@@ -17,7 +17,7 @@ import { join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
-import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { databaseOf } from "../../protocol/records/sqlite_files.ts";
@@ -40,7 +40,7 @@ import { printLastLines } from "../files/last_lines.ts";
 import { Uploads } from "../files/uploads.ts";
 import { type BackupSource, confirmReaders } from "./restore.ts";
 
-/** How many of the ring's own files are stored at the same time. */
+/** How many of the internal files are stored at the same time. */
 const ownAtOnce = 64;
 
 /** Brings back a file, a folder, or everything (`/`). */
@@ -173,7 +173,7 @@ function newerQuestion({ length }: readonly string[]): string {
   return `Replace ${countText(length, "newer file")}? If not, only the others are restored.`;
 }
 
-/** Stores files of the ring's own, such as the markers of empty folders. */
+/** Stores internal files, such as the markers of empty folders. */
 async function putOwn(client: RingClient, files: readonly BackedFile[]): Promise<void> {
   for (let start = 0; start < files.length; start += ownAtOnce) {
     await Promise.all(

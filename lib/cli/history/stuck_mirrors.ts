@@ -1,7 +1,7 @@
 /** Finds the mirrors that may overwrite restored files: a restore frees room, and they then send what was refused. */
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
-import type { ListedMirror } from "../../protocol/own_files/mirror_list.ts";
+import type { ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
 import { printable } from "../../protocol/records/name.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";

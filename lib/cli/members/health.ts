@@ -1,8 +1,8 @@
 /** The health in `ring status`: gets it from a server of any release, prints it, and dismisses a problem. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+import type { MirrorList } from "../../protocol/internal_files/mirror_list.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { Health, Problem, StatusAnswer } from "../../protocol/requests.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
@@ -21,10 +21,10 @@ export async function readShownList(client: RingClient, status: StatusAnswer): P
   const list = await readMirrorList(client, status);
   if (list.mirrors.length + list.backups.length === 0) return list;
   try {
-    const dismissed = await Array.fromAsync(client.list(ownNames.dismissed), ({ name }) => name);
+    const dismissed = await Array.fromAsync(client.list(internalNames.dismissed), ({ name }) => name);
     return withoutDismissed(list, {
       now: Date.now(),
-      isDismissed: (id) => dismissed.includes(ownNames.dismissed + id),
+      isDismissed: (id) => dismissed.includes(internalNames.dismissed + id),
     });
   } catch (error) {
     // The status matters most when the servers cannot list files.
@@ -54,7 +54,7 @@ export async function dismissProblem(client: RingClient, id: string): Promise<Pr
   if (problem === undefined) {
     throw new RingError("failed", `No problem has the ID ${quoteText(id)} now: \`ring status\` shows the IDs`);
   }
-  await client.put(ownNames.dismissed + id, { size: 0, body: new Uint8Array() });
+  await client.put(internalNames.dismissed + id, { size: 0, body: new Uint8Array() });
   return problem;
 }
 

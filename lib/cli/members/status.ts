@@ -4,7 +4,7 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import type { MirrorList } from "../../protocol/own_files/mirror_list.ts";
+import type { MirrorList } from "../../protocol/internal_files/mirror_list.ts";
 import { isFolderName } from "../../protocol/records/name.ts";
 import { repositoryParts } from "../../protocol/records/program_files.ts";
 import type { DroppedEarly, Health, ListedComputer, ListedMember, StatusAnswer } from "../../protocol/requests.ts";

@@ -1,5 +1,5 @@
 /** The question before a first start merges two folders that both have files: they may be those of two people. */
-import { isOwnFile, printable } from "../../protocol/records/name.ts";
+import { isInternalFile, printable } from "../../protocol/records/name.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { Selection } from "../../sync/folder/selection.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -25,7 +25,7 @@ export async function confirmMerge(
   const here = new Set(filesBelow("", { root: folder, selection }));
   if (here.size === 0) return;
   const records = await context.ask((client) => Array.fromAsync(client.list(prefix)));
-  const there = records.filter(({ name }) => !isOwnFile(name)).map(({ name }) =>
+  const there = records.filter(({ name }) => !isInternalFile(name)).map(({ name }) =>
     name.normalize().slice(prefix.normalize().length)
   );
   if (there.length === 0) return;

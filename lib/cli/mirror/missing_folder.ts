@@ -2,7 +2,7 @@
 import { hash } from "node:crypto";
 import { basename, dirname, join, resolve } from "node:path";
 import { optional } from "../../protocol/field.ts";
-import { fitText } from "../../protocol/own_files/mirror_list.ts";
+import { fitText } from "../../protocol/internal_files/mirror_list.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { system } from "../../runtime/system/system.ts";
 import { hostName } from "../../sync/host_name.ts";

@@ -2,7 +2,7 @@
  * The intent of a write. Clients of all releases send the same lines for different purposes, so this file decodes the
  * purpose once. The rules about readers depend only on the result.
  */
-import { subjectOf } from "../../protocol/own_files/own_files.ts";
+import { subjectOf } from "../../protocol/internal_files/names.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";

@@ -3,7 +3,7 @@
  * so each client has an empty file whose origin is that command. `ring undo` stops there.
  */
 import { hash } from "node:crypto";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import type { Origin } from "../../protocol/records/origin.ts";
 import { isLoopback } from "../../ring/address.ts";
 
@@ -12,7 +12,7 @@ export type Client = Pick<Origin, "by" | "computer">;
 
 /** The file of a client. */
 export function lastCommandFileOf({ by = "", computer }: Client): string {
-  return ownNames.lastCommands + hash("sha256", computer ?? (isLoopback(by) ? "" : by), "hex").slice(0, 16);
+  return internalNames.lastCommands + hash("sha256", computer ?? (isLoopback(by) ? "" : by), "hex").slice(0, 16);
 }
 
 /** Whether a write is that of a client. A browser is known by its address: a computer may have logged in a phone. */

@@ -1,6 +1,6 @@
 /** The plan of an undo: finds the command that the user means, and the step that takes back each of its writes. */
-import { isMade } from "../../protocol/own_files/marker.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { isMade } from "../../protocol/internal_files/marker.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import { commandTime } from "../../protocol/records/command_id.ts";
 import { commandKindOf, isTyped, undoneBy } from "../../protocol/records/command_kind.ts";
 import { isMirrorCommand, mirrorSaveText, originOf } from "../../protocol/records/origin.ts";
@@ -166,7 +166,7 @@ export class UndoPlanner {
     let last: FileRecord | undefined;
     const turns = new Turns();
     for (let after: string | undefined = ""; after !== undefined; await turns.share()) {
-      const query: ScanOptions = { prefix: ownNames.markers, after, limit: pageRecordsMax, tombstones: false };
+      const query: ScanOptions = { prefix: internalNames.markers, after, limit: pageRecordsMax, tombstones: false };
       const markers = this.#source.read((store) => store.scan(query));
       for (const marker of markers) {
         const origin = originOf(marker);

@@ -3,7 +3,7 @@
  */
 import { factOf, factsBytesMax, type Move, withFacts } from "../../protocol/records/facts.ts";
 import { moveBetween, movedTo } from "../../protocol/records/move.ts";
-import { isLongerThan, isOwnFile } from "../../protocol/records/name.ts";
+import { isInternalFile, isLongerThan } from "../../protocol/records/name.ts";
 import { isMirrorCommand } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
@@ -27,7 +27,7 @@ export async function findMoves(lines: readonly FileChange[], look: Look): Promi
   /** The old names by the new ones, where a deletion has the fact already. */
   const stated = new Map<string, string>();
   await forEachInTurns(lines, (line) => {
-    if (line.sha256 !== undefined || isOwnFile(line.name)) return;
+    if (line.sha256 !== undefined || isInternalFile(line.name)) return;
     deletions.set(line.name, line);
     const to = movedTo({ name: line.name, more: line.more ?? "", deleted: true });
     if (to !== undefined) stated.set(to, line.name);
@@ -39,7 +39,7 @@ export async function findMoves(lines: readonly FileChange[], look: Look): Promi
   let last: Move | undefined;
   await forEachInTurns(lines.entries(), ([index, line]) => {
     const { name: to, sha256, size } = line;
-    if (sha256 === undefined || isOwnFile(to) || (size === 0 && skipsEmpty)) return;
+    if (sha256 === undefined || isInternalFile(to) || (size === 0 && skipsEmpty)) return;
     const isRestore = factOf(line, "restores") !== undefined;
     const from = isRestore ? lastNameOf(to, look) : stated.get(to) ?? sourcesOf(lines, index)[0]?.name ?? "";
     const deletion = deletions.get(from);

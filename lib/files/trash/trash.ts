@@ -12,7 +12,7 @@ import { isOneCommand } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
 import type { DeletedAnswer, DeletedFile, DeletedRequest, TrashQuery } from "../../protocol/requests.ts";
-import { type FileRecord, ownFolder, pageOf, pageRecordsMax } from "../../ring/file_record.ts";
+import { type FileRecord, internalFolder, pageOf, pageRecordsMax } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { Turns } from "../../runtime/turn.ts";
@@ -95,7 +95,7 @@ export class Trash {
       names.push(...new Set(versions.map(({ name }) => name).filter(hasVersions)));
       const last = versions.length < pageRecordsMax ? undefined : versions.at(-1)?.name;
       // Staged files are stored as versions, too.
-      if (last !== undefined) return { names, next: hasVersions(last) ? last : endOf(ownFolder) };
+      if (last !== undefined) return { names, next: hasVersions(last) ? last : endOf(internalFolder) };
     }
     return { names };
   }
@@ -177,7 +177,9 @@ export class Trash {
   #hasFiles(folder: string): boolean {
     const query = { prefix: folder, limit: 1, tombstones: false };
     return this.#read((store) =>
-      ["", endOf(ownFolder)].some((after) => store.scan({ ...query, after }).some((file) => hasVersions(file.name)))
+      ["", endOf(internalFolder)].some((after) =>
+        store.scan({ ...query, after }).some((file) => hasVersions(file.name))
+      )
     );
   }
 }

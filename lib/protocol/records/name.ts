@@ -5,7 +5,7 @@
  * they could lead out of a folder (path traversal), or could not be seen in a terminal.
  */
 import { numberText } from "../../runtime/counts.ts";
-import { nameBytesMax, ownFolder } from "../../ring/file_record.ts";
+import { internalFolder, nameBytesMax } from "../../ring/file_record.ts";
 
 /** Control characters (C0, DEL and C1), which a terminal may interpret as commands. */
 const control = /\p{Cc}/u;
@@ -115,15 +115,15 @@ export const headersName = "_headers";
 
 /** Whether a file has the header fields and passwords of a site. */
 export function isHeadersFile(name: string): boolean {
-  return name.slice(name.lastIndexOf("/") + 1) === headersName && !isOwnFile(name);
+  return name.slice(name.lastIndexOf("/") + 1) === headersName && !isInternalFile(name);
 }
 
 /**
- * Whether this is the name of one of the ring's own files, or a prefix that only their names have.
- * `lib/protocol/own_files/own_files.ts` has the kinds of them.
+ * Whether this is the name of one of the internal files, or a prefix that only their names have.
+ * `lib/protocol/internal_files/names.ts` has the kinds of them.
  */
-export function isOwnFile(name: string): boolean {
-  return name.startsWith(ownFolder);
+export function isInternalFile(name: string): boolean {
+  return name.startsWith(internalFolder);
 }
 
 /** The most characters of untrusted text in an error message. */

@@ -15,14 +15,14 @@
  *   nonces. Two sides with marked nonces and no TLS know that somebody prevents the encryption: a downgrade attack.
  * - An invited machine (`invitation.ts`) sends `"invitation":END` in its HELLO. Both sides then prove that they know
  *   the key of the invitation instead of the secret.
- * - A client with a key (`lib/protocol/own_files/access_key.ts`) sends `"key":NAME` in its HELLO. The proofs are then
- *   made with the key's password. A computer does the same, and asks for its key with `"wantsKey":true` beside its
+ * - A client with a key (`lib/protocol/internal_files/access_key.ts`) sends `"key":NAME` in its HELLO. The proofs are
+ *   then made with the key's password. A computer does the same, and asks for its key with `"wantsKey":true` beside its
  *   invitation.
  * - The server notes each client that proves the secret itself, unless its HELLO has `"skipsNote":true`.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { releasesWithout } from "../../ring/abilities.ts";
-import { keyNameError } from "../own_files/access_key.ts";
+import { keyNameError } from "../internal_files/access_key.ts";
 import { ConnectionError, type FrameConnection } from "./connection.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
 import { invitationFault, invitationKey } from "./invitation.ts";

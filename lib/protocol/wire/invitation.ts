@@ -14,7 +14,7 @@
  */
 import { createHash } from "node:crypto";
 import { type Address, formatAddress, parseAddress, portDefault } from "../../ring/address.ts";
-import { clientSecretIn, keyNameIn } from "../own_files/access_key.ts";
+import { clientSecretIn, keyNameIn } from "../internal_files/access_key.ts";
 import { Secret } from "./secret.ts";
 
 const keyBytes = 16;

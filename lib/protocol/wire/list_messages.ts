@@ -18,8 +18,8 @@ import {
   readInstalledBackup,
   readMirrorReport,
   readMissingFolder,
-} from "../own_files/mirror_list.ts";
-import { readHabits } from "../own_files/store_habits.ts";
+} from "../internal_files/mirror_list.ts";
+import { readHabits } from "../internal_files/store_habits.ts";
 
 /** How long the answer to a WATCH waits for a change, in milliseconds. */
 export const watchMsMax = 10_000;

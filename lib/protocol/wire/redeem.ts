@@ -8,8 +8,8 @@
  */
 import { parseAddress } from "../../ring/address.ts";
 import { objectOf, optional, readBoolean, textThat } from "../field.ts";
-import { keyNameIn } from "../own_files/access_key.ts";
-import { type Applicant, applicantFields } from "../own_files/computer.ts";
+import { keyNameIn } from "../internal_files/access_key.ts";
+import { type Applicant, applicantFields } from "../internal_files/computer.ts";
 import { ConnectionError, FrameConnection } from "./connection.ts";
 import { type Fingerprint, fingerprintsOf, readFingerprints } from "./fingerprint.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";

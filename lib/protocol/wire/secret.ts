@@ -48,7 +48,7 @@ export class Secret {
   /**
    * @param text Visible ASCII characters, as the secret is also sent in an HTTP header.
    * @param others Other secrets that are accepted as well.
-   * @param user The name of the key that this is the password of (`lib/protocol/own_files/access_key.ts`).
+   * @param user The name of the key that this is the password of (`lib/protocol/internal_files/access_key.ts`).
    * @throws {SecretError} if the text is too short or too long, or has other characters.
    */
   constructor(text: string, others: readonly Secret[] = [], user?: string) {

@@ -25,7 +25,7 @@ import {
   textThat,
   textUpTo,
 } from "../field.ts";
-import { publishedMax } from "../own_files/privacy.ts";
+import { publishedMax } from "../internal_files/privacy.ts";
 import { runningCommandsMax } from "../records/command_id.ts";
 import { readCondition, readHealth } from "./health_messages.ts";
 import { isServerName, serverNameRule } from "./server_name.ts";
@@ -187,8 +187,8 @@ const statusOptions = {
   /** The server knows `installedBackup` in a WATCH. */
   expectsBackups: readTrue,
   /**
-   * The stamp of the record of the last deploys (`../own_files/last_deploys.ts`), for a `Deploy`; empty if there was
-   * none. Absent if the server is of an older release, or may lack it.
+   * The stamp of the record of the last deploys (`lib/protocol/internal_files/last_deploys.ts`), for a `Deploy`; empty
+   * if there was none. Absent if the server is of an older release, or may lack it.
    */
   deployed: emptyOr(readStamp),
   /** The server was left alone without a list of the site. A deploy ends that. */
@@ -219,5 +219,5 @@ export const statusAnswers = {
 /** The ring as one server sees it. */
 export type StatusAnswer = Message<typeof statusAnswers>;
 
-/** The privacy of a whole ring (`lib/protocol/own_files/privacy.ts`). */
+/** The privacy of a whole ring (`lib/protocol/internal_files/privacy.ts`). */
 export type Privacy = Pick<StatusAnswer, "isPrivate" | "published" | "site">;

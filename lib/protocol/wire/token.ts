@@ -19,7 +19,7 @@
  * refuse such a nonce: they would not know that the computer has ended.
  */
 import { randomBytes } from "node:crypto";
-import { loginIdDigits } from "../own_files/login_files.ts";
+import { loginIdDigits } from "../internal_files/login_files.ts";
 import type { Secret } from "./secret.ts";
 
 /** How long a session lasts, in seconds: a week. */

@@ -8,8 +8,8 @@
  *    member's files it is known to lack (`Peer.lacking`). It has compared after a pull without a failure, or if their
  *    digests are equal. A pull also brings the facts of its source: so a member that has been dead for long is no doubt
  *    while one server has stayed up.
- *    A file that it lacks is *unknown*, unless it is one of the ring's own, or due. Its lists leave unknown files out.
- *    It counts these files, and does not know their names. It assumes that a greater count includes a smaller one.
+ *    A file that it lacks is *unknown*, unless it is internal, or due. Its lists leave unknown files
+ *    out. It counts these files, and does not know their names. It assumes that a greater count includes a smaller one.
  * 2. Up to which stamp tombstones were dropped. A later file of which it has no record was not deleted.
  * 3. Until a new server has pulled the first files (`first_files.ts`) for the first time: the members that have them.
  *
@@ -28,7 +28,7 @@ import { type Stamp, stampZero } from "../stamp.ts";
 export interface Lack {
   readonly id: MemberId;
   readonly files: number;
-  /** How many of them are the ring's own, or due. Older releases do not say that. */
+  /** How many of them are internal, or due. Older releases do not say that. */
   readonly known?: number;
 }
 
@@ -53,7 +53,7 @@ export interface CompletenessReport {
   /** The members that may have files which it lacks. */
   readonly uncompared: readonly MemberId[];
   /**
-   * How many files it is known to lack, the ring's own included. During a pull, and after one that broke off, an
+   * How many files it is known to lack, the internal ones included. During a pull, and after one that broke off, an
    * estimate.
    */
   readonly lacking: number;

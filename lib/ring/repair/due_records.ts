@@ -10,7 +10,7 @@
  * - A record is *unconfirmed* if its write may be stored nowhere, or if it has arrived without the records that it builds
  *   on. It counts only if it closes something (`#counts`). It is dropped when all its holders have listed without it.
  */
-import { type FileRecord, newerOf, ownFolder } from "../file_record.ts";
+import { type FileRecord, internalFolder, newerOf } from "../file_record.ts";
 import type { MemberId } from "../membership/member.ts";
 import type { Parts } from "../parts.ts";
 import type { Stamp } from "../stamp.ts";
@@ -143,8 +143,8 @@ export class DueRecords {
    */
   #counts({ name, deleted, size }: FileRecord, before: FileRecord | undefined): boolean {
     if (isRuleFile(name) || this.#parts.firstFiles.isClosing(name)) return deleted !== true;
-    // An empty file of the ring's own, such as a publication, opens by its stamp.
-    const hasContent = size > 0 || !name.startsWith(ownFolder);
+    // An empty internal file, such as a publication, opens by its stamp.
+    const hasContent = size > 0 || !name.startsWith(internalFolder);
     return deleted === true || (hasContent && before !== undefined && before.deleted !== true);
   }
 

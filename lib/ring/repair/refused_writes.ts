@@ -2,7 +2,7 @@
  * Refused writes: counts the unknown files (`completeness.ts`) in the writes that this server could not store. A pull
  * would find them, too, but under a steady upload none may end for hours.
  */
-import { changeName, type FileRecord, ownFolder } from "../file_record.ts";
+import { changeName, type FileRecord, internalFolder } from "../file_record.ts";
 import type { Parts } from "../parts.ts";
 import type { Stamp } from "../stamp.ts";
 
@@ -46,7 +46,7 @@ export class RefusedWrites {
   }
 
   #countIn(name: string): number {
-    return name.startsWith(ownFolder) || this.#parts.firstFiles.has(name) ? 0 : 1;
+    return name.startsWith(internalFolder) || this.#parts.firstFiles.has(name) ? 0 : 1;
   }
 }
 

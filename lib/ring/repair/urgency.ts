@@ -1,5 +1,5 @@
 /** The kinds of first files (`first_files.ts`), and which of them a server gets and keeps first. */
-import { type FileRecord, ownFolder } from "../file_record.ts";
+import { type FileRecord, internalFolder } from "../file_record.ts";
 
 /** Whether a file has rules for the other files of a site. */
 export function isRuleFile(name: string): boolean {
@@ -8,7 +8,7 @@ export function isRuleFile(name: string): boolean {
 
 /** Whether a file decides who may read others. */
 export function isPermission({ name }: Pick<FileRecord, "name">): boolean {
-  return name.startsWith(ownFolder) || isRuleFile(name);
+  return name.startsWith(internalFolder) || isRuleFile(name);
 }
 
 /** The content types of pages, styles, scripts, and the data and fonts that they load. */

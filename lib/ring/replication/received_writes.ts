@@ -4,7 +4,7 @@
  */
 import { resendMs } from "../circulation/broadcasts.ts";
 import type { ReceivedCircle } from "../circulation/circles.ts";
-import { type FileRecord, hasLargeBody, isLargePart, ownFolder, unpackBodies } from "../file_record.ts";
+import { type FileRecord, hasLargeBody, internalFolder, isLargePart, unpackBodies } from "../file_record.ts";
 import type { MemberId } from "../membership/member.ts";
 import { Estimate } from "../membership/peer.ts";
 import type { Circle, Forward } from "../message.ts";
@@ -124,7 +124,7 @@ export class ReceivedWrites {
    */
   #isCutOff(record: FileRecord, { creator }: Circle): boolean {
     const isLive = this.#parts.membership.others.some(({ id }) => id === creator);
-    return !isLive && hasLargeBody(record) && !record.name.startsWith(ownFolder) && !isRuleFile(record.name);
+    return !isLive && hasLargeBody(record) && !record.name.startsWith(internalFolder) && !isRuleFile(record.name);
   }
 
   /**

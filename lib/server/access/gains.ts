@@ -11,7 +11,7 @@ import { earlierVersions } from "../../files/moves/earlier_names.ts";
 import type { Share } from "../../protocol/http_replies.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isHiddenPath } from "../../protocol/records/guest_files.ts";
-import { foldersAbove, isOwnFile, isWithin } from "../../protocol/records/name.ts";
+import { foldersAbove, isInternalFile, isWithin } from "../../protocol/records/name.ts";
 import { type Gain, gainedNamesMax, gainsMax } from "../../protocol/wire/judge_messages.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
@@ -97,7 +97,7 @@ async function findArrivals(files: readonly FileChange[], backend: Files): Promi
   const arrivals: Arrival[] = [];
   await forEachInTurns([...files.entries()], ([index, line]) => {
     const [name, restores] = [line.name.normalize(), factOf(line, "restores")];
-    if (line.sha256 === undefined || isOwnFile(name)) return;
+    if (line.sha256 === undefined || isInternalFile(name)) return;
     if (restores === undefined) {
       const sources = sourcesOf(files, index).map((source) => source.name.normalize());
       return void (sources.length > 0 && arrivals.push({ name, sources }));

@@ -2,7 +2,7 @@
 import { listKeys } from "../../files/access/links.ts";
 import type { Files } from "../../files/backend.ts";
 import { currentRequester } from "../../files/client_changes.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
 import type { ListedFile } from "../../protocol/requests.ts";

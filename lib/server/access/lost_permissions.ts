@@ -1,8 +1,8 @@
 /** A permission that is damaged on all servers may have been private. So its place is closed, and the owner is told. */
 import type { Files } from "../../files/backend.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
-import { privateRingName } from "../../protocol/own_files/privacy.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
+import { privateRingName } from "../../protocol/internal_files/privacy.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import { logger } from "../../runtime/log.ts";
 

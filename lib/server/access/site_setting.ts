@@ -3,7 +3,7 @@
  */
 import { refusePrivacy } from "../../files/access/site_folder.ts";
 import type { Refused } from "../../files/change.ts";
-import { markerLine } from "../../protocol/own_files/marker.ts";
+import { markerLine } from "../../protocol/internal_files/marker.ts";
 import {
   isTopFolder,
   linesOfPrivacy,
@@ -12,7 +12,7 @@ import {
   privateRingName,
   publishedPlaceOf,
   siteFolderOf,
-} from "../../protocol/own_files/privacy.ts";
+} from "../../protocol/internal_files/privacy.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 

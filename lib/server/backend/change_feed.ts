@@ -7,8 +7,8 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { searchedForms } from "../../files/file_request.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
-import { isOwnFile } from "../../protocol/records/name.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
+import { isInternalFile } from "../../protocol/records/name.ts";
 import type { ClientRequest, StatusAnswer, WatchAnswer } from "../../protocol/requests.ts";
 import { watchMsMax } from "../../protocol/wire/list_messages.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -80,7 +80,7 @@ export class ChangeFeed {
     const start = place - this.#dropped;
     const names = this.#names.slice(start, start + answeredNamesMax);
     const prefixes = searchedForms(prefix);
-    const changed = [...new Set(names)].filter((name) => markers || !isOwnFile(name)).filter((name) =>
+    const changed = [...new Set(names)].filter((name) => markers || !isInternalFile(name)).filter((name) =>
       prefixes.some((form) => placeOf(name)?.startsWith(form))
     );
     const found = changed.flatMap((name) => files.look(name) ?? []);

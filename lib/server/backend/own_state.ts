@@ -1,9 +1,9 @@
 /** The state of this server, as its front ends ask for it. The driver and the core have the facts. */
 import type { LinkState, ServerState, Serving } from "../../files/backend.ts";
 import { lookForms } from "../../files/file_request.ts";
-import { isDismissedAt } from "../../files/own_files.ts";
+import { isDismissedAt } from "../../files/internal_files.ts";
 import { redirectsName } from "../../files/site/redirects.ts";
-import { headersName, indexName, isOwnFile } from "../../protocol/records/name.ts";
+import { headersName, indexName, isInternalFile } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Member } from "../../ring/membership/member.ts";
 import { isListed, type SiteState } from "../../ring/repair/first_files.ts";
@@ -79,7 +79,7 @@ export class OwnState implements ServerState, Serving {
 
   get lackingBodies(): Serving["lackingBodies"] {
     const { node, known } = this.#driver;
-    if (!node.due.names.some((name) => !isOwnFile(name) && known.lacksBody(name))) return "none";
+    if (!node.due.names.some((name) => !isInternalFile(name) && known.lacksBody(name))) return "none";
     const { site = "", published = [] } = this.#backend.privacy.now;
     const isDown = (folder: string) =>
       [folder + indexName, folder + redirectsName, folder + headersName, site + headersName, headersName]

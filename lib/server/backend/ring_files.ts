@@ -3,10 +3,10 @@ import { refuseHeaders } from "../../files/access/site_rules.ts";
 import type { ListQuery, NameOptions, ReceivedBody, Refusal, WriteRequest } from "../../files/backend.ts";
 import { folderConflict, isAscii, lookForms, type NewFile, requestForms } from "../../files/file_request.ts";
 import { endOf } from "../../files/folder.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
-import { isOwnFile } from "../../protocol/records/name.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
+import { isInternalFile } from "../../protocol/records/name.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
-import { type FileRecord, inlineBytesMax, ownFolder } from "../../ring/file_record.ts";
+import { type FileRecord, inlineBytesMax, internalFolder } from "../../ring/file_record.ts";
 import type { FileRequest } from "../../ring/step.ts";
 import { logger } from "../../runtime/log.ts";
 import { Turns } from "../../runtime/turn.ts";
@@ -198,9 +198,9 @@ export class RingFiles implements ServedFolder {
   }
 }
 
-/** Files without the ring's own, unless the prefix asks for those. */
+/** The files that are not internal, unless the prefix asks for those. */
 function shownIn(files: readonly FileRecord[], { prefix = "" }: Pick<ListQuery, "prefix">): readonly FileRecord[] {
-  return files.filter(({ name }) => isOwnFile(name) === isOwnFile(prefix));
+  return files.filter(({ name }) => isInternalFile(name) === isInternalFile(prefix));
 }
 
 /** Lists files as {@linkcode shownIn}. */
@@ -212,8 +212,8 @@ function scanShown(store: Store, query: ListQuery): readonly FileRecord[] {
     return shown;
   }
   const limit = query.limit - shown.length;
-  // The ring's own files follow each other, and there can be very many.
-  const after = shown.at(-1) === last ? last.name : endOf(ownFolder);
+  // The internal files follow each other, and there can be very many.
+  const after = shown.at(-1) === last ? last.name : endOf(internalFolder);
   return [...shown, ...scanShown(store, { ...query, after, limit })];
 }
 

@@ -3,7 +3,7 @@
  * run at a time, and the others wait.
  */
 import { MountError } from "../../files/problem.ts";
-import { partBytesOf } from "../../protocol/own_files/mount.ts";
+import { partBytesOf } from "../../protocol/internal_files/mount.ts";
 
 /** How many bytes of large uploads to buckets a server has in memory. */
 const uploadBytesMax = 128 * 1024 ** 2;

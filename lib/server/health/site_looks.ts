@@ -7,7 +7,7 @@
  */
 import { addAbortListener } from "node:events";
 import type { Files } from "../../files/backend.ts";
-import { isDismissedAt } from "../../files/own_files.ts";
+import { isDismissedAt } from "../../files/internal_files.ts";
 import { optional } from "../../protocol/field.ts";
 import type { Condition, SiteLook } from "../../protocol/requests.ts";
 import { connectTcp } from "../../protocol/wire/opening.ts";

@@ -66,8 +66,8 @@ export class Activity {
   repaired = 0;
   /** How many chunks of large bodies other servers have fetched from this one. */
   sentChunks = 0;
-  /** The version of the ring's own files: grows with each change, so that caches notice it. */
-  ownFiles = 0;
+  /** The version of the internal files: grows with each change, so that caches notice it. */
+  internalFiles = 0;
   /** How many records and bodies were found damaged. */
   damaged = 0;
   /** How long CHECKs take, in seconds. */

@@ -8,7 +8,7 @@
  * Source: Amazon S3 API Reference.
  */
 import { hash } from "node:crypto";
-import { mountPartBytes, partBytesOf } from "../../protocol/own_files/mount.ts";
+import { mountPartBytes, partBytesOf } from "../../protocol/internal_files/mount.ts";
 import { storedFieldNames } from "../../protocol/records/facts.ts";
 import { encodeText } from "../../protocol/s3/aws_signature.ts";
 import { childElements } from "../../protocol/xml.ts";

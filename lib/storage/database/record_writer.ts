@@ -101,7 +101,7 @@ export class RecordWriter {
 
   /**
    * Whether a record brings a user's content that no file or version has, or is a new empty file. Only such a write may
-   * drop versions. Deletions, moves, undos and the ring's own small files bring none.
+   * drop versions. Deletions, moves, undos and small internal files bring none.
    */
   bringsContent(record: FileRecord): boolean {
     const { records, versions } = this.#options;

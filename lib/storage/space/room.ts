@@ -11,7 +11,7 @@
  *
  * A question whether there is room drops nothing, and neither does a disk that others have filled.
  */
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import type { BodyCleaner } from "../body.ts";
 import type { BodyFiles } from "../differences/body_files.ts";
 import type { AbandonedFiles } from "./abandoned_files.ts";
@@ -238,7 +238,7 @@ export class Room {
     // If `noteUnfinished` is called between two steps, the next measure counts again.
     const unfinished = this.#unfinished;
     const staged = unfinished.staged ??= yield* versions.staged.count();
-    const parts = this.#unfinished.parts ??= records.count(ownNames.parts).bytes;
+    const parts = this.#unfinished.parts ??= records.count(internalNames.parts).bytes;
     this.#disk.at = -Infinity;
     const room = this.measure();
     const arriving = sumOf([...bodies.writers].map(({ writtenBytes }) => writtenBytes));

@@ -14,7 +14,7 @@
  * A wrong clock does not make versions older: see `expiry_clock.ts`.
  */
 import { factOf } from "../../protocol/records/facts.ts";
-import { type FileRecord, ownFolder, purgedFolder, stagingFolder } from "../../ring/file_record.ts";
+import { type FileRecord, internalFolder, purgedFolder, stagingFolder } from "../../ring/file_record.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import type { EndedVersion } from "../store.ts";
@@ -200,7 +200,7 @@ export function isStaged(name: string): boolean {
 
 /** Whether files of this name have versions. */
 export function hasVersions(name: string): boolean {
-  return !name.startsWith(ownFolder);
+  return !name.startsWith(internalFolder);
 }
 
 /**

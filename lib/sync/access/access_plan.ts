@@ -2,9 +2,9 @@
 import type { RingClient } from "../../client/client.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { listedFilesMax } from "../../protocol/change_list.ts";
-import { markerLine } from "../../protocol/own_files/marker.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
-import { isPublished, isPublishedAlone, isTopFolder, onlyTopFolders } from "../../protocol/own_files/privacy.ts";
+import { markerLine } from "../../protocol/internal_files/marker.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
+import { isPublished, isPublishedAlone, isTopFolder, onlyTopFolders } from "../../protocol/internal_files/privacy.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
 import { isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";

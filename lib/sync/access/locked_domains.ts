@@ -6,7 +6,7 @@
 import type { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { rulePathOf } from "../../files/site/path_table.ts";
-import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { foldersAbove, headersName, isHeadersFile } from "../../protocol/records/name.ts";
 import { askSites } from "../sites.ts";
 import { namesText } from "../words.ts";

@@ -4,7 +4,7 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
-import { markerLine } from "../../protocol/own_files/marker.ts";
+import { markerLine } from "../../protocol/internal_files/marker.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { findSecretPlace } from "../../protocol/records/secret_places.ts";

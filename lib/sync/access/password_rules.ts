@@ -7,7 +7,7 @@ import { RingError } from "../../client/ring_error.ts";
 import { type Guard, guardAmong } from "../../files/access/site_rules.ts";
 import { decodeRules, ruleBytesMax } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
-import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { folderAbove, foldersAbove, headersName, isHeadersFile } from "../../protocol/records/name.ts";

@@ -1,9 +1,9 @@
 /**
  * The part of `ring private` and `ring public` that is about a ring that is private as a whole
- * (`protocol/own_files/privacy.ts`).
+ * (`lib/protocol/internal_files/privacy.ts`).
  */
 import type { RingClient } from "../../client/client.ts";
-import { isPublished, privacyLines } from "../../protocol/own_files/privacy.ts";
+import { isPublished, privacyLines } from "../../protocol/internal_files/privacy.ts";
 import type { Acl } from "../../protocol/records/facts.ts";
 import type { ListedFile, StatusAnswer } from "../../protocol/requests.ts";
 import { describeAbsence } from "../../ring/abilities.ts";

@@ -59,7 +59,7 @@ export interface BackupOptions extends RetentionFlags {
 export interface MadeBackup {
   /** If several are kept, a folder within the one of the options. */
   readonly folder: string;
-  /** How many files it has, or should have; without the ring's own. */
+  /** How many files it has, or should have; without the internal ones. */
   readonly fileCount: number;
   /** The size of the files that were fetched. */
   readonly bytes: number;

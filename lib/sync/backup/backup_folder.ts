@@ -1,7 +1,7 @@
 /** The folder of one backup, and its list. The list calls a file complete only when the file is on the disk. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import { type DiskRules, pathOn } from "../folder/disk_paths.ts";
 import { exists } from "../folder/write_file.ts";

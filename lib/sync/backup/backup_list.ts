@@ -11,7 +11,7 @@
  * ```
  *
  * `path` is there if the file has another path in the folder than its name in the ring
- * (`lib/sync/folder/disk_paths.ts`). `text` is the content of one of the ring's own files, which has no file in the
+ * (`lib/sync/folder/disk_paths.ts`). `text` is the content of one of the internal files, which has no file in the
  * folder: this one is the marker of an empty folder. `pending` marks a file that had not arrived when the list was
  * written: its path may have another content. `lost` marks a file that the ring has lost although nobody deleted it
  * (`next_files.ts`).
@@ -75,7 +75,7 @@ export interface BackedFile {
   readonly modified: number;
   /** The facts in the field `more` of its record, without the author. */
   readonly more?: string;
-  /** The content of one of the ring's own files, which are only in the list. */
+  /** The content of one of the internal files, which are only in the list. */
   readonly text?: string;
   /** Present, and true, if the file had not arrived when the list was written. */
   readonly isPending?: true;

@@ -5,7 +5,7 @@ import type { Remote } from "../../client/remote.ts";
 import { decodeRules } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
-import { folderAbove, headersName, isHeadersFile, isOwnFile, isWithin } from "../../protocol/records/name.ts";
+import { folderAbove, headersName, isHeadersFile, isInternalFile, isWithin } from "../../protocol/records/name.ts";
 import type { Replaceable } from "../../protocol/requests.ts";
 import type { Report } from "../report.ts";
 import { readFile } from "../ring_files.ts";
@@ -48,7 +48,8 @@ export async function protectKept(
   const readersOf = await readBackupReaders(folder, rules);
   return kept.map((file) => {
     const { name, more } = file;
-    const mayOpen = !isOwnFile(name) && changed.some((place) => isWithin(name, place)) && readersOf(file) !== undefined;
+    const mayOpen = !isInternalFile(name) && changed.some((place) => isWithin(name, place)) &&
+      readersOf(file) !== undefined;
     return mayOpen ? { ...file, more: withFacts(more, { acl: "private", aclFrom: name }) } : file;
   });
 }

@@ -1,7 +1,7 @@
 /** Finds what the next backup would change, from the list of the last one. Writes nothing. */
 import { join } from "node:path";
 import type { Remote } from "../../client/remote.ts";
-import { isOwnFile } from "../../protocol/records/name.ts";
+import { isInternalFile } from "../../protocol/records/name.ts";
 import { exists } from "../folder/write_file.ts";
 import { type BackedFile, readBackupList, readHeading } from "./backup_list.ts";
 import { describeCleanup } from "./cleanup.ts";
@@ -30,7 +30,7 @@ export async function planBackup(
   const files = await readBackupList(last);
   const { servers } = await readHeading(last);
   const next = await remote.ask((client) => findNextFiles(client, { files: files ?? [], servers, folders: [last] }));
-  const isFile = ({ name }: BackedFile) => !isOwnFile(name);
+  const isFile = ({ name }: BackedFile) => !isInternalFile(name);
   const before = new Map(files?.filter(isFile).map((file) => [file.name, file]));
   const wanted = next.current.filter(isFile).filter(({ name, sha256 }) => {
     const known = before.get(name);

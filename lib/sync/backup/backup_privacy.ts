@@ -1,5 +1,5 @@
 /**
- * The privacy of a whole ring (`protocol/own_files/privacy.ts`) in a backup, and in a restore:
+ * The privacy of a whole ring (`lib/protocol/internal_files/privacy.ts`) in a backup, and in a restore:
  *
  * - A public ring that gets the whole backup becomes private, with the same published places.
  * - A private ring keeps its own privacy: a restore publishes nothing.
@@ -7,7 +7,7 @@
  * - A ring with a site folder refuses the whole backup of a ring whose public files had other places.
  * - A file that was not published becomes private by itself wherever the ring would show it.
  */
-import { isPublished, isPublishedAlone, linesOfPrivacy, privacyOf } from "../../protocol/own_files/privacy.ts";
+import { isPublished, isPublishedAlone, linesOfPrivacy, privacyOf } from "../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
 import type { ListedFile, Privacy, Readers, StatusAnswer } from "../../protocol/requests.ts";

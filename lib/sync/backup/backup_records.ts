@@ -5,9 +5,9 @@
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { optional } from "../../protocol/field.ts";
-import { markerLine } from "../../protocol/own_files/marker.ts";
-import { copiedFolders, kindOf, ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
-import { foldersAbove, isOwnFile } from "../../protocol/records/name.ts";
+import { markerLine } from "../../protocol/internal_files/marker.ts";
+import { copiedFolders, internalNames, kindOf, placeOf } from "../../protocol/internal_files/names.ts";
+import { foldersAbove, isInternalFile } from "../../protocol/records/name.ts";
 import { factsWithoutOrigin } from "../../protocol/records/origin.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { emptySha256, type FileRecord, modifiedAt } from "../../ring/file_record.ts";
@@ -35,7 +35,7 @@ export interface RingFiles {
   readonly missing: readonly string[];
 }
 
-/** Lists the files whose names begin with `prefix`, and those of the ring's own files that belong to them. */
+/** Lists the files whose names begin with `prefix`, and those of the internal files that belong to them. */
 export async function listRecords(
   client: RingClient,
   prefix: string,
@@ -54,7 +54,10 @@ export async function listRecords(
 export async function listRing(client: RingClient, known: readonly BackedFile[]): Promise<RingFiles> {
   const statusBefore = await client.status();
   const places = new Set<string>();
-  const records = [...await listRecords(client, "", { places }), ...await collectFiles(client.list(ownNames.privacy))];
+  const records = [
+    ...await listRecords(client, "", { places }),
+    ...await collectFiles(client.list(internalNames.privacy)),
+  ];
   const names = new Set(records.map(({ name }) => name));
   const tombstones = await findTombstones(
     client,
@@ -62,7 +65,7 @@ export async function listRing(client: RingClient, known: readonly BackedFile[])
   );
   const status = await client.status();
   const { mounts = [] } = status;
-  const keys = await Array.fromAsync(client.list(ownNames.keys));
+  const keys = await Array.fromAsync(client.list(internalNames.keys));
   const legacyCount = await countLegacyObjects(client, ["/"]);
   // An earlier backup has reported the keys that are older than one of its files.
   const reportedUpTo = known.reduce((last, { stamp = "" }) => stamp > last ? stamp : last, "");
@@ -133,7 +136,7 @@ export function missingMarkers(files: readonly BackedFile[], places: ReadonlySet
 
 /** The lines of the list for these files, with their paths. If two files need the same path, the first one gets it. */
 export function placeFiles(files: readonly BackedFile[], disk: DiskRules): readonly BackedFile[] {
-  const { own = [], site = [] } = Object.groupBy(files, ({ name }) => isOwnFile(name) ? "own" : "site");
+  const { own = [], site = [] } = Object.groupBy(files, ({ name }) => isInternalFile(name) ? "own" : "site");
   return [
     ...separatePaths(site, {
       disk,

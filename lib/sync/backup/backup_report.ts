@@ -3,7 +3,7 @@ import { basename, resolve } from "node:path";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
-import { fitText } from "../../protocol/own_files/mirror_list.ts";
+import { fitText } from "../../protocol/internal_files/mirror_list.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import { hostName } from "../host_name.ts";
 

@@ -124,7 +124,7 @@ export class Downloads {
           this.#gone.push(file);
           continue;
         }
-        // One of the ring's own files is only text in the list.
+        // One of the internal files is only text in the list.
         const saved = file.text === undefined
           ? file
           : { ...file, text: new TextDecoder().decode(Deno.readFileSync(part)) };

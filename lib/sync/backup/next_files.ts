@@ -4,16 +4,16 @@
  * - The server has a record of the name that is not older: the file, or its tombstone.
  * - Or it has no record, knows that it has everything, and `ring gc` has dropped tombstones since the file was written.
  *
- * Every other file is **kept**: the server lacks it, or has an older version. The same goes for the ring's own files,
+ * Every other file is **kept**: the server lacks it, or has an older version. The same goes for the internal files,
  * such as the markers of empty and private folders.
  */
 import { join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
-import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
-import { linesOfPrivacy, privacyOf } from "../../protocol/own_files/privacy.ts";
+import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
+import { linesOfPrivacy, privacyOf } from "../../protocol/internal_files/privacy.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf, factsOf } from "../../protocol/records/facts.ts";
-import { isOwnFile } from "../../protocol/records/name.ts";
+import { isInternalFile } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { exists } from "../folder/write_file.ts";
 import { type BackedFile, stampOf } from "./backup_list.ts";
@@ -56,7 +56,7 @@ export async function findNextFiles(client: RingClient, last: LastBackup): Promi
   // A publication ends when the ring is made private again, and keeps its record.
   const privacy = privacyOf(all);
   const privacyNames = new Set(linesOfPrivacy(privacy).map(({ name }) => name));
-  const counts = ({ name }: BackedFile) => !name.startsWith(ownNames.privacy) || privacyNames.has(name);
+  const counts = ({ name }: BackedFile) => !name.startsWith(internalNames.privacy) || privacyNames.has(name);
   // The server knows nothing of the permissions that kept files have, or give.
   const closed = kept.length === 0 ? [] : all.filter((file) => factOf(file, "acl") === "private");
   return {
@@ -67,7 +67,7 @@ export async function findNextFiles(client: RingClient, last: LastBackup): Promi
     places: [
       ...ring.places,
       ...closed.flatMap(({ name }) => placeOf(name) ?? []),
-      ...unpublishedPlaces(privacy, all.filter(({ name }) => !isOwnFile(name))),
+      ...unpublishedPlaces(privacy, all.filter(({ name }) => !isInternalFile(name))),
     ],
   };
 }
@@ -100,5 +100,5 @@ function isSame(file: BackedFile, record: FileRecord): boolean {
 
 /** Whether the last backup has a content for a line. A user may have deleted the file. */
 function isThere({ name, path, isPending }: BackedFile, { folders }: LastBackup): boolean {
-  return isOwnFile(name) ? !isPending : folders.some((folder) => exists(join(folder, path)));
+  return isInternalFile(name) ? !isPending : folders.some((folder) => exists(join(folder, path)));
 }

@@ -2,7 +2,7 @@
 import { dirname, join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { ownNames, placeOf, subjectOf } from "../../protocol/own_files/own_files.ts";
+import { internalNames, placeOf, subjectOf } from "../../protocol/internal_files/names.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { foldersOf, isHeadersFile, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
@@ -153,7 +153,7 @@ function isAbove(folder: string, name: string): boolean {
 
 /** Whether a file of a backup is the one with this name, is in that folder, or belongs to one of these. */
 function belongsTo(name: string, file: BackedFile): boolean {
-  if (file.name.startsWith(ownNames.privacy)) return false;
+  if (file.name.startsWith(internalNames.privacy)) return false;
   if (name === "/") return true;
   const place = placeOf(file.name) ?? subjectOf(file.name).name;
   const isOfFolder = file.text !== undefined && `${place}/` === name;

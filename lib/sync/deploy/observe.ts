@@ -5,7 +5,7 @@ import { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { isPage } from "../../protocol/change_order.ts";
-import { isPublished, isTopFolder } from "../../protocol/own_files/privacy.ts";
+import { isPublished, isTopFolder } from "../../protocol/internal_files/privacy.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";

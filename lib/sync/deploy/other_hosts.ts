@@ -3,7 +3,7 @@
  * deploy, and never send them to visitors. So builds put secrets there: Astro copies `.env` into `_worker.js/`.
  */
 import type { ReaderMap } from "../../client/reader_map.ts";
-import { isPublished } from "../../protocol/own_files/privacy.ts";
+import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { otherHostNames } from "../../protocol/records/excluded_names.ts";
 import { isWithin, namesText } from "../../protocol/records/name.ts";
 import type { Privacy } from "../../protocol/requests.ts";

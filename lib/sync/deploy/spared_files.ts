@@ -12,8 +12,8 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import type { ReaderMap } from "../../client/reader_map.ts";
-import { isClaiming, markerNameOf } from "../../protocol/own_files/marker.ts";
-import { ownNames, placeOf } from "../../protocol/own_files/own_files.ts";
+import { isClaiming, markerNameOf } from "../../protocol/internal_files/marker.ts";
+import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf, factsBytesMax } from "../../protocol/records/facts.ts";
 import { foldersAbove, foldersOf, isLongerThan } from "../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
@@ -40,7 +40,7 @@ export interface DeployedFolder {
 
 /** Lists the markers of a folder, of those in it, and of those above it; also the deleted ones. */
 export async function listMarkers(client: RingClient, prefix = ""): Promise<readonly FileRecord[]> {
-  const markers = await Array.fromAsync(client.list(ownNames.markers + prefix, { tombstones: true }));
+  const markers = await Array.fromAsync(client.list(internalNames.markers + prefix, { tombstones: true }));
   for (const name of foldersAbove(prefix.normalize()).map(markerNameOf)) {
     const { value: first } = await client.list(name, { tombstones: true }).next();
     if (first?.name.normalize() === name) markers.push(first);

@@ -4,7 +4,7 @@
  */
 import { basename } from "node:path";
 import type { RingClient } from "../../client/client.ts";
-import { keyNameIn } from "../../protocol/own_files/access_key.ts";
+import { keyNameIn } from "../../protocol/internal_files/access_key.ts";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { isWithin } from "../../protocol/records/name.ts";
 import { Secret } from "../../protocol/wire/secret.ts";

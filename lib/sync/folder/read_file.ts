@@ -1,7 +1,7 @@
 /** Reads local files: files to upload, and small text files such as secrets and certificates. */
 import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
-import { partBytesOf } from "../../protocol/own_files/mount.ts";
+import { partBytesOf } from "../../protocol/internal_files/mount.ts";
 import type { ReadRange } from "../../protocol/pieces.ts";
 import type { ByteRange } from "../../protocol/requests.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
@@ -133,8 +133,8 @@ export async function hashFile(path: string, size = Infinity): Promise<string> {
 }
 
 /**
- * Computes the entity tag that most buckets give a file of the ring (`lib/protocol/own_files/mount.ts`): its MD5, or if
- * it has several parts, the MD5 of the MD5s of all parts, and their number.
+ * Computes the entity tag that most buckets give a file of the ring (`lib/protocol/internal_files/mount.ts`): its MD5,
+ * or if it has several parts, the MD5 of the MD5s of all parts, and their number.
  */
 export class BucketHash {
   readonly #partBytes: number;

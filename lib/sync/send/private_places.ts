@@ -1,8 +1,8 @@
 /** Private places: the folders and files of an upload that a private list names (`lib/sync/folder/private_list.ts`). */
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
-import { markerLine } from "../../protocol/own_files/marker.ts";
-import { placeOf } from "../../protocol/own_files/own_files.ts";
+import { markerLine } from "../../protocol/internal_files/marker.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { foldersAbove, isHeadersFile, isWithin, quotePath, quoteText } from "../../protocol/records/name.ts";
 import type { ListedFile, Readers, StatusAnswer } from "../../protocol/requests.ts";

@@ -106,7 +106,7 @@ export function factsChangeOf(record: FileRecord, facts: Facts): Copy {
   return { type: "copy", name, replaces: record.stamp, content: { ...content, more } };
 }
 
-/** The step for the line of one of the ring's own files, such as the marker of a folder. */
+/** The step for the line of one of the internal files, such as the marker of a folder. */
 export function stepOfLine({ name, replaces, ...content }: ListedFile): Copy | Deletion {
   const base = { name, ...optional("replaces", replaces) };
   return content.sha256 === undefined

@@ -3,7 +3,7 @@ import type { FileChange } from "../../files/change.ts";
 import type { Problem } from "../../files/problem.ts";
 import { walk } from "../../files/walk.ts";
 import type { VerdictCounts } from "../../protocol/http_replies.ts";
-import { isOwnFile, isWithin, nameError } from "../../protocol/records/name.ts";
+import { isInternalFile, isWithin, nameError } from "../../protocol/records/name.ts";
 import type { Verdict } from "../../protocol/requests.ts";
 import { emptySha256, pageRecordsMax } from "../../ring/file_record.ts";
 import { readMoveList } from "../dav/move_list.ts";
@@ -39,7 +39,7 @@ function readTransfer(query: URLSearchParams): readonly { from: string; to: stri
   const [from, to] = [query.get("from") ?? "", query.get("to")?.normalize()];
   const isFolder = from.endsWith("/");
   const isValid = (name: string) =>
-    name.endsWith("/") === isFolder && nameError(name.replace(/\/$/, "")) === undefined && !isOwnFile(name);
+    name.endsWith("/") === isFolder && nameError(name.replace(/\/$/, "")) === undefined && !isInternalFile(name);
   return isValid(from) && isValid(to ?? from)
     ? [{ from, to }]
     : { status: 400, detail: "Name two files, or two folders with slashes at their ends: from=a/&to=b/" };

@@ -6,7 +6,7 @@
  *
  * | the browser has logged in with        | its session counts while                                       |
  * | ------------------------------------- | -------------------------------------------------------------- |
- * | the secret, a key's password, a code  | the file of its login exists (`lib/protocol/own_files/login_files.ts`) |
+ * | the secret, a key's password, a code  | the file of its login exists (`login_files.ts`)                |
  * | a link that shares a folder           | the link exists, and no file says that it has logged out       |
  *
  * A browser can have a login and several links, each in a cookie of its own. The page of a link names it in the
@@ -21,7 +21,7 @@
  * be able to log in to a full ring, to delete something. These last only for an hour.
  */
 import { listOrEmpty } from "../../files/walk.ts";
-import { isActive } from "../../protocol/own_files/computer.ts";
+import { isActive } from "../../protocol/internal_files/computer.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import { type Problem, StatusError } from "../../files/problem.ts";
@@ -33,8 +33,8 @@ import {
   encodeLogin,
   loginIdDigits,
   type StoredLogin,
-} from "../../protocol/own_files/login_files.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+} from "../../protocol/internal_files/login_files.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import { decodeLinkTicket, type LinkTicket } from "../../protocol/wire/link_ticket.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import {
@@ -86,8 +86,8 @@ interface SpentFolder {
   readonly keepMs: number;
 }
 
-const usedCodes: SpentFolder = { prefix: ownNames.usedCodes, keepMs: 3600_000 };
-const logouts: SpentFolder = { prefix: ownNames.logouts, keepMs: sessionSeconds * 1000 };
+const usedCodes: SpentFolder = { prefix: internalNames.usedCodes, keepMs: 3600_000 };
+const logouts: SpentFolder = { prefix: internalNames.logouts, keepMs: sessionSeconds * 1000 };
 
 /** The most files in such a folder. Further tokens are used up only at the server that has seen them. */
 const spentMax = 1000;
@@ -211,8 +211,8 @@ export class Logins {
     const tickets = texts.flatMap((text) => decodeToken(`${text}`) ?? []);
     const files = [...tickets, this.sessionOf(request) ?? []].flat().flatMap((token) => {
       const [id, computer] = [loginIdOf(token), computerOf(token)];
-      const login = id === undefined ? logouts.prefix + token.nonce : ownNames.logins + id;
-      return computer === undefined ? [login] : [login, ownNames.computers + computer];
+      const login = id === undefined ? logouts.prefix + token.nonce : internalNames.logins + id;
+      return computer === undefined ? [login] : [login, internalNames.computers + computer];
     });
     const key = this.#keys.of(request) ?? this.#keys.get(tickets[0]?.user ?? "");
     return this.#keys.missedEnds.find(key, files);
@@ -241,7 +241,9 @@ export class Logins {
       since,
       until: since + seconds * 1000,
     });
-    if (await this.#create(ownNames.logins + id, body) < 300) return { nonce: makeStoredNonce(id) + computer, seconds };
+    if (await this.#create(internalNames.logins + id, body) < 300) {
+      return { nonce: makeStoredNonce(id) + computer, seconds };
+    }
     log.warn(`The ring cannot store the login of ${clientOf(request)}: it lasts an hour, and is not listed`);
     return { nonce: makeNonce() + computer, seconds: unstoredSeconds };
   }
@@ -274,7 +276,7 @@ export class Logins {
 
   /** Ends a login at all servers. Returns why that has failed, if it has. */
   async end(id: string): Promise<Problem | undefined> {
-    const { answer } = await this.#backend.request({ type: "DELETE", item: ownNames.logins + id });
+    const { answer } = await this.#backend.request({ type: "DELETE", item: internalNames.logins + id });
     // Another client may have ended it already.
     if (answer.status < 300 || answer.status === 404) return undefined;
     return { status: answer.status, detail: answer.error ?? "The login could not be ended" };
@@ -300,10 +302,10 @@ export class Logins {
     return {
       ...reply,
       body(output) {
-        let { ownFiles } = activity;
+        let { internalFiles } = activity;
         const unsubscribe = activity.subscribe(() => {
-          if (activity.ownFiles !== ownFiles && hasEnded()) output.destroy();
-          ownFiles = activity.ownFiles;
+          if (activity.internalFiles !== internalFiles && hasEnded()) output.destroy();
+          internalFiles = activity.internalFiles;
         });
         output.once("close", unsubscribe);
         write(output);
@@ -321,10 +323,12 @@ export class Logins {
       (session !== undefined && this.#hasEnded(session)) ||
       (key !== undefined && this.#backend.look(key.record.name)?.stamp !== key.record.stamp);
     async function* chunks(source: AsyncIterable<Uint8Array | string>) {
-      let ownFiles: number | undefined;
+      let internalFiles: number | undefined;
       for await (const chunk of source) {
-        if (activity.ownFiles !== ownFiles && hasEnded()) throw new StatusError(401, "This login or key has ended");
-        ownFiles = activity.ownFiles;
+        if (activity.internalFiles !== internalFiles && hasEnded()) {
+          throw new StatusError(401, "This login or key has ended");
+        }
+        internalFiles = activity.internalFiles;
         yield chunk;
       }
     }
@@ -352,7 +356,7 @@ export class Logins {
     const computer = computerOf(token);
     if (computer !== undefined && !isActive(this.#backend.computerKeeper?.computers.look(computer))) return true;
     const id = loginIdOf(token);
-    return id === undefined ? this.#isSpent(logouts, token) : !this.#exists(ownNames.logins + id);
+    return id === undefined ? this.#isSpent(logouts, token) : !this.#exists(internalNames.logins + id);
   }
 
   #exists(name: string): boolean {
@@ -394,7 +398,7 @@ export class Logins {
   }
 
   async #readAll(): Promise<StoredLogin[] | undefined> {
-    const files = await this.#backend.list({ prefix: ownNames.logins, after: "", limit: loginsMax });
+    const files = await this.#backend.list({ prefix: internalNames.logins, after: "", limit: loginsMax });
     return files?.flatMap(({ sha256 }) => {
       const body = this.#backend.openBody(sha256);
       try {

@@ -9,7 +9,7 @@ import type { ClientFile } from "../../files/client_file.ts";
 import type { FileChange } from "../../files/change.ts";
 import { triesMax } from "../../files/conditional_write.ts";
 import { ResourceError } from "../../files/problem.ts";
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import { nameError } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { Stamp } from "../../ring/stamp.ts";
@@ -62,10 +62,10 @@ export async function listChanges(
   },
 ): Promise<readonly FileChange[]> {
   const [properties, replaced, locks] = await Promise.all([
-    resources.own.find(ownNames.properties + from),
+    resources.internal.find(internalNames.properties + from),
     // An earlier try has moved the properties already.
-    copy === undefined ? resources.own.find(ownNames.properties + to) : undefined,
-    isMove ? resources.own.find(ownNames.locks + from) : undefined,
+    copy === undefined ? resources.internal.find(internalNames.properties + to) : undefined,
+    isMove ? resources.internal.find(internalNames.locks + from) : undefined,
   ]);
   const condition = copy ?? replaces;
   const files: FileChange[] = [{
@@ -74,7 +74,7 @@ export async function listChanges(
     ...(condition !== undefined && { replaces: condition }),
   }];
   if (properties !== undefined) {
-    const name = ownNames.properties + to;
+    const name = internalNames.properties + to;
     const error = nameError(name);
     if (error !== undefined) throw new ResourceError(403, error);
     files.push({ name, ...contentOf(properties, name) });

@@ -12,9 +12,9 @@ import { type ClientFile, isInRing, tagOf } from "../../files/client_file.ts";
 import type { ChangeResult, FileChange } from "../../files/change.ts";
 import { searchedForms } from "../../files/file_request.ts";
 import { ResourceError } from "../../files/problem.ts";
-import { kindOf, ownNames } from "../../protocol/own_files/own_files.ts";
+import { internalNames, kindOf } from "../../protocol/internal_files/names.ts";
 import { commandId } from "../../protocol/records/command_id.ts";
-import { isHeadersFile, isOwnFile, nameError, quoteText } from "../../protocol/records/name.ts";
+import { isHeadersFile, isInternalFile, nameError, quoteText } from "../../protocol/records/name.ts";
 import { factsWithoutOrigin } from "../../protocol/records/origin.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
@@ -95,7 +95,7 @@ export class FolderCopy {
 
   /** The end of an error, if files have changed before it. */
   #describeChanges(): string | undefined {
-    const names = [...this.#changed].filter((name) => !isOwnFile(name));
+    const names = [...this.#changed].filter((name) => !isInternalFile(name));
     if (names.length === 0) return undefined;
     const shown = names.slice(0, namedMax).map(quoteText).join(", ");
     const more = names.length > namedMax ? ` and ${names.length - namedMax} more` : "";
@@ -107,7 +107,7 @@ export class FolderCopy {
     const { from, to, isRepeated } = copying;
     if (isRepeated) return;
     await this.#deleteAt(to, await this.#filesAt(copying));
-    await this.#resources.own.change(ownNames.markers + from, () => to);
+    await this.#resources.internal.change(internalNames.markers + from, () => to);
     // The list of files is outdated now. The next try continues the MOVE.
     throw new ChangedError();
   }
@@ -118,7 +118,7 @@ export class FolderCopy {
    */
   async #beginCopy(copying: FolderCopying): Promise<void> {
     const there = [...await this.#filesAt(copying)].filter(([, file]) => this.#mayReplace(file));
-    if (!there.some(([name, file]) => isHeadersFile(name) || (!isOwnFile(name) && isInRing(file)))) return;
+    if (!there.some(([name, file]) => isHeadersFile(name) || (!isInternalFile(name) && isInRing(file)))) return;
     await this.#deleteAt(copying.to, new Map(there));
     throw new ChangedError();
   }
@@ -155,15 +155,15 @@ export class FolderCopy {
       const changes = this.#describeChanges() ?? ", so nothing was changed";
       throw new ResourceError(412, `Somebody else has just written ${quoteText(name)}${changes}`);
     };
-    const marker = await this.#resources.own.find(ownNames.markers + from);
+    const marker = await this.#resources.internal.find(internalNames.markers + from);
     const replacesFolder = !isRepeated && there.values().some((file) => this.#mayReplace(file));
     const content = { ...marker && contentOf(marker, marker.name), sha256: emptySha256, size: 0 };
-    add(ownNames.markers + to, { ...content, replacesFolder });
-    const parts = isDeep ? this.#resources.partsOf(from) : await this.#resources.ownFiles(from);
+    add(internalNames.markers + to, { ...content, replacesFolder });
+    const parts = isDeep ? this.#resources.partsOf(from) : await this.#resources.internalFiles(from);
     const moved: FileChange[] = [];
     for await (const record of parts) {
       const name = nameOfCopy(record.name, copying);
-      const isCopied = (!isOwnFile(name) || kindOf(name)?.isCopied) && name !== ownNames.markers + to;
+      const isCopied = (!isInternalFile(name) || kindOf(name)?.isCopied) && name !== internalNames.markers + to;
       if (isCopied) add(name, contentOf(record, name));
       if (isMove) moved.push({ ...deletionOf(record, from), ...(isCopied && { moved: true }) });
     }

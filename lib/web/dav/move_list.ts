@@ -2,7 +2,7 @@
 import { nameForms } from "../../files/file_request.ts";
 import type { Problem } from "../../files/problem.ts";
 import { listOf, objectOf, textThat } from "../../protocol/field.ts";
-import { isOwnFile, nameError } from "../../protocol/records/name.ts";
+import { isInternalFile, nameError } from "../../protocol/records/name.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { readText, type WebRequest } from "../http/request.ts";
 
@@ -17,7 +17,7 @@ export interface FileMove {
 }
 
 const readFileName = textThat(
-  (name) => name.isWellFormed() && nameError(name) === undefined && !isOwnFile(name),
+  (name) => name.isWellFormed() && nameError(name) === undefined && !isInternalFile(name),
   "the name of a file",
 );
 const readMoves = listOf(objectOf({ from: readFileName, to: readFileName }, {}), filesMax);

@@ -1,8 +1,8 @@
 /**
  * Properties of files and folders (RFC 4918, section 15). Most are computed from the file itself. Programs can set
- * others, which the ring stores as JSON in an own file.
+ * others, which the ring stores as JSON in an internal file.
  */
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
 import { escapeXml, type XmlName } from "../../protocol/xml.ts";
 import { formatHttpDate, parseHttpDate } from "../files/conditional.ts";
@@ -78,7 +78,7 @@ function propertiesOf(list: readonly { key: XmlName; content: string }[]): Prope
 
 /** The properties that programs have set for a file or a folder. */
 export async function notedProperties(resources: Resources, path: string): Promise<Properties> {
-  return parseProperties(await resources.own.text(ownNames.properties + path));
+  return parseProperties(await resources.internal.text(internalNames.properties + path));
 }
 
 function parseProperties(text: string | undefined): Properties {
@@ -100,7 +100,7 @@ export async function noteProperties(
   changes: ReadonlyMap<string, Property | undefined>,
 ): Promise<boolean> {
   let isSmall = true;
-  await resources.own.change(ownNames.properties + path, (text) => {
+  await resources.internal.change(internalNames.properties + path, (text) => {
     const properties = new Map([...parseProperties(text), ...changes]);
     const list = [...properties.values()].flatMap((property) =>
       property === undefined ? [] : [[property.key.namespace, property.key.name, property.content]]

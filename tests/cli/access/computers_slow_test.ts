@@ -2,8 +2,8 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { connect } from "../../../lib/library/library.ts";
-import { decodeMount, encodeMount, mountFileOf } from "../../../lib/protocol/own_files/mount.ts";
-import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { decodeMount, encodeMount, mountFileOf } from "../../../lib/protocol/internal_files/mount.ts";
+import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { readText } from "../../../lib/sync/ring_files.ts";
@@ -396,7 +396,7 @@ testWithoutSite(
     const laptop = await Laptop.join(owner, "laptop");
     const names = Array.from(
       { length: 1000 },
-      (_, index) => [ownNames.computers + index, ownNames.invitations + (2 ** 32 + index)],
+      (_, index) => [internalNames.computers + index, internalNames.invitations + (2 ** 32 + index)],
     );
     // All at once could block a busy server for so long that it refuses writes.
     await owner.context().ask(async (client) => {

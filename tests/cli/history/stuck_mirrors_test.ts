@@ -1,7 +1,7 @@
 /** The mirrors that a restore names. */
 import { assertEquals } from "@std/assert";
 import { isStuckAt } from "../../../lib/cli/history/stuck_mirrors.ts";
-import { folderGoneFields, type ListedMirror } from "../../../lib/protocol/own_files/mirror_list.ts";
+import { folderGoneFields, type ListedMirror } from "../../../lib/protocol/internal_files/mirror_list.ts";
 
 Deno.test("a restore names only a mirror that may be stuck with the restored files", () => {
   const stuck = [{ name: "2026/a.jpg", reason: "no room" }];

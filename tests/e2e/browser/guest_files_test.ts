@@ -1,7 +1,7 @@
 /** Files from links in a browser: nothing in them runs, and media still open. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import { createKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
+import { createKey, keyFileOf, passwordOf } from "../../../lib/protocol/internal_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ask } from "../../web/exchange.ts";

@@ -51,7 +51,7 @@ testOnMachine("--gc is refused while a server is dead, and works after that serv
   await first.runClient(["--forget", second.address]);
   const dropped = await third.runClient(["--gc"]);
   assertEquals([dropped.code, dropped.stdout], [0, "dropped 1 tombstone on each of 2 servers\n"]);
-  // The one record is the ring's own: it has the `forget`, at which an undo has to stop.
+  // The one record is the internal ones: it has the `forget`, at which an undo has to stop.
   assertEquals([await recordCounts(first), await listNames(first)], [[1, 1], []]);
 });
 

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { KeptPermissions } from "../../../lib/files/access/kept_permissions.ts";
 import { findNewest } from "../../../lib/files/access/newest_records.ts";
-import { markerNameOf } from "../../../lib/protocol/own_files/marker.ts";
+import { markerNameOf } from "../../../lib/protocol/internal_files/marker.ts";
 import { factOf, withFacts } from "../../../lib/protocol/records/facts.ts";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";

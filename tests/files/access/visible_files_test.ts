@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { visibleFiles } from "../../../lib/files/access/visible_files.ts";
-import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import { indexNameOf, legacyNameOf } from "../../../lib/protocol/s3/object_key.ts";
 import { purgedFolder } from "../../../lib/ring/file_record.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
@@ -23,7 +23,7 @@ Deno.test("a change leaves out a file that needs a password, or changes nothing"
   assertEquals([backend.look("a")?.deleted, backend.look("secret/b")?.deleted], [true, undefined]);
 });
 
-/** The ring's own files about an object whose key no file can have. */
+/** The internal files about an object whose key no file can have. */
 function odd(bucket: string): string[] {
   return [legacyNameOf, indexNameOf].map((nameOf) => nameOf({ bucket, key: "a//b" }));
 }
@@ -32,16 +32,20 @@ Deno.test("the ring's own files are visible to clients that may read what they a
   const backend = new FakeBackend();
   const visible = visibleFiles(backend, (name) => !name.startsWith("secret/"));
   const shown = [
-    ...[ownNames.markers, ownNames.locks, ownNames.properties].flatMap((own) => [`${own}open`, `${own}open/a`]),
+    ...[internalNames.markers, internalNames.locks, internalNames.properties].flatMap((
+      own,
+    ) => [`${own}open`, `${own}open/a`]),
     ...[
       ...odd("open"),
-      `${ownNames.uploads}open/1`,
+      `${internalNames.uploads}open/1`,
     ],
   ];
   const hidden = [
-    ...[ownNames.markers, ownNames.locks, ownNames.properties].flatMap((own) => [`${own}secret`, `${own}secret/a`]),
-    ...[...odd("secret"), legacyNameOf({ bucket: "secret", key: "a/" }), `${ownNames.uploads}secret/1`],
-    ...[`${ownNames.keys}ann`, `${ownNames.certificates}site`, `${ownNames.later}1`, `${purgedFolder}a`],
+    ...[internalNames.markers, internalNames.locks, internalNames.properties].flatMap((
+      own,
+    ) => [`${own}secret`, `${own}secret/a`]),
+    ...[...odd("secret"), legacyNameOf({ bucket: "secret", key: "a/" }), `${internalNames.uploads}secret/1`],
+    ...[`${internalNames.keys}ann`, `${internalNames.certificates}site`, `${internalNames.later}1`, `${purgedFolder}a`],
     "_ring/of-a-later-version/open",
   ];
   for (const name of [...shown, ...hidden]) backend.put(name, "text");
@@ -54,6 +58,6 @@ Deno.test("the ring's own files are visible to clients that may read what they a
     const listed = await visible.list({ prefix: name, limit: 10 });
     assertEquals(listed?.some((record) => record.name === name), isShown, name);
   }
-  const listed = await visible.list({ prefix: ownNames.objects, limit: 10 });
+  const listed = await visible.list({ prefix: internalNames.objects, limit: 10 });
   assertEquals(listed?.map(({ name }) => name), odd("open").slice(0, 1));
 });

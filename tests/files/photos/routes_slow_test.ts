@@ -7,7 +7,7 @@ import { RingClient } from "../../../lib/client/client.ts";
 import { Archives, selectionBytesMax } from "../../../lib/files/photos/archives.ts";
 import { formatOf } from "../../../lib/files/photos/format.ts";
 import { PictureMaker, waitingMax } from "../../../lib/files/photos/picture_maker.ts";
-import { decodeKey, encodeKey } from "../../../lib/protocol/own_files/access_key.ts";
+import { decodeKey, encodeKey } from "../../../lib/protocol/internal_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { ip, Ring } from "../../server/ring.ts";
 import { eventually } from "../../support/eventually.ts";

@@ -5,7 +5,7 @@
  * A copy in `.ring/replaced/` may end only after 30 days, or when three later ones have its name. No disk is short
  * here.
  */
-import { isOwnFile } from "../../../lib/protocol/records/name.ts";
+import { isInternalFile } from "../../../lib/protocol/records/name.ts";
 import { type Content, hashOf } from "../names.ts";
 import type { Ring } from "../servers.ts";
 import type { Replaced } from "./folder.ts";
@@ -72,7 +72,7 @@ export class DestroyedContents {
     const sha256 = hashOf(content);
     const isInRing = this.#ring.live.some(({ store }) => {
       const records = [...store.scan({ limit, tombstones: false }), ...store.versions({ limit })];
-      const body = records.some((one) => one.sha256 === sha256 && !isOwnFile(one.name)) && store.openBody(sha256);
+      const body = records.some((one) => one.sha256 === sha256 && !isInternalFile(one.name)) && store.openBody(sha256);
       if (body) body.close();
       return Boolean(body);
     });

@@ -2,7 +2,7 @@
  * The model of empty folders. Each has a name of its own at the top of the mirrored folder, and never gets a file.
  * After a rest, all machines have the same ones, and none is gone that nobody has deleted.
  */
-import { ownNames, placeOf } from "../../../lib/protocol/own_files/own_files.ts";
+import { internalNames, placeOf } from "../../../lib/protocol/internal_files/names.ts";
 import type { Ring } from "../servers.ts";
 import type { Machine } from "./machine.ts";
 
@@ -24,7 +24,7 @@ export class EmptyFolders {
   /** Reads the markers of the ring. Returns whether they have changed. */
   follow({ isByMirror }: { readonly isByMirror: boolean }): boolean {
     const before = this.#marked;
-    const query = { prefix: ownNames.markers + this.#prefix, limit: 1000, tombstones: false };
+    const query = { prefix: internalNames.markers + this.#prefix, limit: 1000, tombstones: false };
     const marked = this.#marked = new Map(
       this.#ring.at(0).store.scan(query).map((
         { name, stamp },

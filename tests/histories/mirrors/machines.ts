@@ -14,7 +14,7 @@
  * (`watched_disk.ts`).
  */
 import { existsSync } from "node:fs";
-import { isOwnFile } from "../../../lib/protocol/records/name.ts";
+import { isInternalFile } from "../../../lib/protocol/records/name.ts";
 import { isMirrorCommand, originOf } from "../../../lib/protocol/records/origin.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { replaceMethod } from "../../server/double.ts";
@@ -358,7 +358,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
 
   #readRing(): RingFiles {
     const records = this.#ring.at(0).store.scan({ limit: 1000, tombstones: false }).filter(({ name }) =>
-      isWithin(name, this.prefix) && !isOwnFile(name)
+      isWithin(name, this.prefix) && !isInternalFile(name)
     );
     this.wasEmptied ||= records.length === 0 && this.files.size > 0;
     return new Map(

@@ -1,6 +1,6 @@
 /** Steps in which visitors need an answer from a server that lacks private files, without a message to another one. */
 import { DatabaseSync } from "node:sqlite";
-import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import { isLive } from "../../../lib/ring/membership/member.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { withQuestions } from "../../server/questions.ts";
@@ -120,9 +120,9 @@ const troubles = {
     await actor.ring("public", `${name}/`);
     await restart(club, async () => {
       await actor.ring("private", `${name}/`);
-      await put(actor.server, { [ownNames.certificates + name]: "" });
+      await put(actor.server, { [internalNames.certificates + name]: "" });
     });
-    const lacks = full.store.look(ownNames.certificates + name) === undefined ? ["a certificate is missing"] : [];
+    const lacks = full.store.look(internalNames.certificates + name) === undefined ? ["a certificate is missing"] : [];
     return [...lacks, ...await findFaults(full, { path: `${name}/a.txt`, statuses: [404] })];
   },
 

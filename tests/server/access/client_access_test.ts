@@ -6,7 +6,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { randomBytes } from "node:crypto";
 import { RingClient } from "../../../lib/client/client.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
-import { clientSecretIn, encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
+import { clientSecretIn, encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/internal_files/access_key.ts";
 import type { ListedFile } from "../../../lib/protocol/requests.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { eventually } from "../../support/eventually.ts";

@@ -2,8 +2,8 @@
 import { assertEquals } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { RingClient } from "../../../lib/client/client.ts";
-import { markerLine, markerNameOf } from "../../../lib/protocol/own_files/marker.ts";
-import { privacyLines, privateRingName } from "../../../lib/protocol/own_files/privacy.ts";
+import { markerLine, markerNameOf } from "../../../lib/protocol/internal_files/marker.ts";
+import { privacyLines, privateRingName } from "../../../lib/protocol/internal_files/privacy.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { RunningServer } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";

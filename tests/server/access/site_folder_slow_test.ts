@@ -3,7 +3,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { describePublic } from "../../../lib/cli/access/links.ts";
 import { setSite } from "../../../lib/cli/access/site.ts";
 import { moveFiles } from "../../../lib/cli/files/move.ts";
-import { linesOfPrivacy } from "../../../lib/protocol/own_files/privacy.ts";
+import { linesOfPrivacy } from "../../../lib/protocol/internal_files/privacy.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";

@@ -3,7 +3,7 @@
  */
 import { assertEquals, assertMatch } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { bytesOf, inline, tombstone } from "../../storage/sample.ts";
 import { needs, testWithNet } from "../../support/permission.ts";
@@ -111,7 +111,7 @@ Deno.test({
     const isFile = (n: number) => n % 1500 === 7 || (n > 2500 && n % 10 !== 0);
     const body = bytesOf(0);
     store.write(names.map((name, n) => isFile(n) ? inline(name, { body }) : tombstone(name, 1)));
-    store.write([inline(`${ownNames.markers}a`, { body })]);
+    store.write([inline(`${internalNames.markers}a`, { body })]);
     store.close();
     await using ring = await Ring.start({ server: { dataDirectory: () => directory } });
     ring.directories.push(directory);

@@ -1,8 +1,8 @@
 /** A ring with a mounted folder, for tests. */
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import { encodeMount, mountFileOf } from "../../../lib/protocol/own_files/mount.ts";
-import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { encodeMount, mountFileOf } from "../../../lib/protocol/internal_files/mount.ts";
+import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import type { StoreHabits } from "../../../lib/protocol/requests.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { RunningStore, StoreName } from "../../storage/bucket/real_stores.ts";
@@ -107,7 +107,7 @@ export async function mountFolder(
   };
   await save();
   await save(await client.testStore(place.folder));
-  const marker = ownNames.markers + place.folder.slice(0, -1);
+  const marker = internalNames.markers + place.folder.slice(0, -1);
   await client.put(marker, { size: 0, body: new Uint8Array(0) });
 }
 

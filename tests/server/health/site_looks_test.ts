@@ -1,7 +1,7 @@
 /** The looks of one server at the site port of another, in virtual time. */
 import { assertEquals } from "@std/assert";
-import { OwnFiles } from "../../../lib/files/own_files.ts";
-import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { InternalFiles } from "../../../lib/files/internal_files.ts";
+import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import type { Condition } from "../../../lib/protocol/requests.ts";
 import { hideAddress } from "../../../lib/ring/address.ts";
 import type { Member } from "../../../lib/ring/membership/member.ts";
@@ -90,7 +90,7 @@ testWithNet("the time in which a server is off does not count for its site port"
 
 const changes: Readonly<Record<string, (pair: Pair) => unknown>> = {
   "a dismissal": ({ backend }) =>
-    new OwnFiles(backend).put(ownNames.dismissed + idOfClosedPort({ server: "b", dismissals: 0 })),
+    new InternalFiles(backend).put(internalNames.dismissed + idOfClosedPort({ server: "b", dismissals: 0 })),
   "a new address": (pair) => pair.restart({ address: "127.0.77.4:4043" }),
   "a new port": (pair) => pair.condition = { since: {}, site: { web: `http://127.0.77.3:${freePort(ip)}/` } },
   "a new --site-url": (pair) => pair.condition = { since: {}, site: { web: pair.web, siteUrl: "https://a.example/" } },

@@ -1,7 +1,7 @@
 /** The names of servers: how they spread, and who sees them. */
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
+import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../../lib/protocol/internal_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { isServerName } from "../../../lib/protocol/wire/server_name.ts";
 import type { RunningServer } from "../../../lib/server/options.ts";

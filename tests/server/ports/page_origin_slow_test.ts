@@ -1,8 +1,8 @@
 /** The page's own origin and the logins of browsers, with real servers in this process. */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import { createKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
-import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { createKey, keyFileOf, passwordOf } from "../../../lib/protocol/internal_files/access_key.ts";
+import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { makeLoginReference, startSession } from "../../../lib/protocol/wire/token.ts";
 import type { ServerOptions } from "../../../lib/server/options.ts";
@@ -208,11 +208,11 @@ testWithNet("a ring that exists keeps its logins until it switches, and can swit
   const cookies = [older, await logIn(server.site)];
   for (const cookie of cookies) assertEquals(await statusesOf(server.site, cookie), admitted);
   await hinted;
-  await server.client.put(ownNames.separatePage, { size: 0, body: new Uint8Array() });
+  await server.client.put(internalNames.separatePage, { size: 0, body: new Uint8Array() });
   for (const cookie of cookies) assertEquals(await statusesOf(server.site, cookie), refused);
   assertEquals(await server.separate, `http://${server.address}/_ring/`);
   assertEquals(await statusesOf(server.page, await logIn(server.page)), admitted);
-  await server.client.delete(ownNames.separatePage);
+  await server.client.delete(internalNames.separatePage);
   assertEquals(await statusesOf(server.site, await logIn(server.site)), admitted);
   assertEquals(hints, 1);
 });
@@ -300,7 +300,7 @@ testWithNet("a ring stores a bounded number of logins, and a full one still lets
   await using server = await start();
   const oldest = await logIn(server.page);
   for (let count = 0; count < loginsPerUserMax; count++) await logIn(server.page);
-  assertEquals((await Array.fromAsync(server.client.list(ownNames.logins))).length, loginsPerUserMax);
+  assertEquals((await Array.fromAsync(server.client.list(internalNames.logins))).length, loginsPerUserMax);
   assertEquals((await server.page("GET /_ring/log.json", oldest)).status, 401);
 
   await using full = await start({ bytesMax: 10 });

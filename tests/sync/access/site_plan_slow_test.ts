@@ -2,9 +2,9 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { SiteHeaders } from "../../../lib/files/site/site_headers.ts";
 import { listedFilesMax } from "../../../lib/protocol/change_list.ts";
-import { markerNameOf } from "../../../lib/protocol/own_files/marker.ts";
-import { placeOf } from "../../../lib/protocol/own_files/own_files.ts";
-import { siteNameOf } from "../../../lib/protocol/own_files/privacy.ts";
+import { markerNameOf } from "../../../lib/protocol/internal_files/marker.ts";
+import { placeOf } from "../../../lib/protocol/internal_files/names.ts";
+import { siteNameOf } from "../../../lib/protocol/internal_files/privacy.ts";
 import { type Facts, factsOf, withFacts } from "../../../lib/protocol/records/facts.ts";
 import type { Visitors } from "../../../lib/protocol/requests.ts";
 import { emptySha256, type FileRecord } from "../../../lib/ring/file_record.ts";

@@ -2,7 +2,7 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
-import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 
@@ -15,8 +15,8 @@ function treeOf(path: string, prefix = ""): string[] {
 }
 
 async function markersOf(owner: Owner): Promise<string[]> {
-  const records = await owner.context().ask((client) => Array.fromAsync(client.list(ownNames.markers)));
-  return records.map(({ name }) => name.slice(ownNames.markers.length));
+  const records = await owner.context().ask((client) => Array.fromAsync(client.list(internalNames.markers)));
+  return records.map(({ name }) => name.slice(internalNames.markers.length));
 }
 
 function makeFolders(owner: Owner, ...names: readonly string[]): void {
@@ -149,7 +149,7 @@ testWithoutSite("a key makes and deletes only the folders that it may write", as
   assertEquals(output.match(/\S+ stays [^:]*/g), ["docs/new/ stays only here", "docs/kept/ stays in the ring"]);
   const content = { size: 1, body: new Uint8Array(1), replaces: "" };
   await assertRejects(
-    () => owner.context().ask((client) => client.put(`${ownNames.markers}ada/x`, content)),
+    () => owner.context().ask((client) => client.put(`${internalNames.markers}ada/x`, content)),
     RingError,
     "may not",
   );

@@ -1,6 +1,10 @@
 /** A save is a save, whatever its date. Older contents are passed on, and reported with their undo. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { decodeMirrorList, emptyMirrorList, encodeMirrorList } from "../../../lib/protocol/own_files/mirror_list.ts";
+import {
+  decodeMirrorList,
+  emptyMirrorList,
+  encodeMirrorList,
+} from "../../../lib/protocol/internal_files/mirror_list.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { folderTexts } from "./folder_texts.ts";

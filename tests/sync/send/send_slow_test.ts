@@ -1,7 +1,7 @@
 /** Each kind of step in each kind of ring: the messages that `send` chooses, and the files afterwards. */
 import { assert, assertEquals } from "@std/assert";
-import { encodeMount, mountFileOf } from "../../../lib/protocol/own_files/mount.ts";
-import { markerNameOf } from "../../../lib/protocol/own_files/marker.ts";
+import { encodeMount, mountFileOf } from "../../../lib/protocol/internal_files/mount.ts";
+import { markerNameOf } from "../../../lib/protocol/internal_files/marker.ts";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import { readFile } from "../../../lib/sync/ring_files.ts";
 import { type Mode, send } from "../../../lib/sync/send/send.ts";

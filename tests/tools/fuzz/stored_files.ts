@@ -7,7 +7,7 @@ import { Buffer } from "node:buffer";
 import { RingClient } from "../../../lib/client/client.ts";
 import { ReaderMap } from "../../../lib/client/reader_map.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
-import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { Random } from "../../../lib/simulator/random.ts";
 import { Machine, type ServerProcess } from "../../e2e/ring_process.ts";
@@ -101,10 +101,10 @@ const protocols = {
 } satisfies Record<string, (server: Server, file: StoredFile) => Promise<boolean>>;
 
 /** The internal files that jobs read. The owner can replace them. */
-const internalNames = [
-  ...[ownNames.deploys, ownNames.mirrors, ownNames.sentNews, ownNames.sentProblems],
+const internalFileNames = [
+  ...[internalNames.deploys, internalNames.mirrors, internalNames.sentNews, internalNames.sentProblems],
   ...(["keys", "computers", "linkNotes", "linkMoves", "logins", "domains", "claims"] as const).map((kind) =>
-    `${ownNames[kind]}a`
+    `${internalNames[kind]}a`
   ),
 ];
 const internalTexts = [
@@ -122,7 +122,11 @@ function chooseFile(random: Random): StoredFile {
     { weight: 1, name: "www/blog/_headers", body: text(validTexts.headers) },
     { weight: 3, name: "www/_redirects", body: text(validTexts.redirects) },
     { weight: 3, name: `www/photos/${media}`, body: mutateBytes(bytes, random) },
-    { weight: 1, name: random.pick(internalNames) ?? "", body: random.chance(0.5) ? text(json) : Buffer.from(json) },
+    {
+      weight: 1,
+      name: random.pick(internalFileNames) ?? "",
+      body: random.chance(0.5) ? text(json) : Buffer.from(json),
+    },
   ]);
 }
 
@@ -159,7 +163,7 @@ export async function fuzzStoredFiles({ seed, frames, first = 0, print }: Campai
     const [file, server] = [chooseFile(random), random.chance(0.5) ? one : other];
     // A deploy starts a process, which takes as long as ten requests.
     const usual = frame % 20 === 0 ? "deploy" : random.pick(["wire", "HTTP", "S3", "WebDAV"] as const);
-    const protocol = internalNames.includes(file.name) ? "wire" : usual ?? "wire";
+    const protocol = internalFileNames.includes(file.name) ? "wire" : usual ?? "wire";
     try {
       if (await protocols[protocol](server, file)) stored.set(protocol, (stored.get(protocol) ?? 0) + 1);
       if ((first + frames - frame) % restartFrames === 1) await server.restart().then(settle);

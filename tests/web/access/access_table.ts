@@ -25,8 +25,8 @@
 import { assertEquals } from "@std/assert";
 import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
-import { type AccessKey, encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
-import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { type AccessKey, encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/internal_files/access_key.ts";
+import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import { contentTypeOf } from "../../../lib/protocol/records/content_type.ts";
 import { type Acl, withFacts } from "../../../lib/protocol/records/facts.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
@@ -204,7 +204,7 @@ async function openRing({ hasSecret = true, ...options }: TableOptions) {
   };
   backend.delete("none", { at: Date.now() - 2 * hourMs });
   for (const key of Object.values(keys)) await put(keyFileOf(key.name), encodeKey(key));
-  await put(`${ownNames.markers}team`, "", "private");
+  await put(`${internalNames.markers}team`, "", "private");
   await put("_headers", "/members/*\n  Basic-Auth: visitor:password\n");
   await put("club/_headers", "/*\n  Basic-Auth: visitor:password\n");
   const putAll = async (names: readonly string[]) => {

@@ -49,7 +49,7 @@ const rows: readonly Row[] = [
   ["-- bps- ---- AWRDS- - -", "team/", "GET /_ring/folder.json"],
   [locals, 200, "GET /_ring/locks.json"],
   ["l- bpst xofk A----T v m", 200, "GET /_ring/metrics"],
-  // The ring's own files have no address.
+  // The internal files have no address.
   ["l- bpst xofk -----T v m", 404, "GET /_ring/keys/_ring/writer"],
   ["li bpst xofk -----T v m", 405, "PUT /_ring/keys/_ring/new", { body: "new" }],
   ["li bpst xofk -----T v m", 405, "PROPFIND /_ring/keys/"],

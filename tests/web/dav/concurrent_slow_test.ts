@@ -1,6 +1,6 @@
 /** WebDAV while other clients write the same names: no acknowledged write is lost. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { isOwnFile } from "../../../lib/protocol/records/name.ts";
+import { isInternalFile } from "../../../lib/protocol/records/name.ts";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { testWithNet } from "../../support/permission.ts";
 import fc from "../../support/property.ts";
@@ -139,7 +139,7 @@ for (const [allServersKeepFacts, way] of ways) {
         if (!allServersKeepFacts) return;
         // Either all files have moved, or none.
         const files = await backend.list({ prefix: "", limit: 100 }) ?? [];
-        const contents = files.filter(({ name }) => !isOwnFile(name)).map(({ sha256 }) => sha256);
+        const contents = files.filter(({ name }) => !isInternalFile(name)).map(({ sha256 }) => sha256);
         assertEquals(contents.length, new Set(contents).size, "a file exists twice");
         const folder = status < 300 ? "new" : "old";
         for (const name of ["a", "b", "c/d"]) {
@@ -162,7 +162,7 @@ for (const [allServersKeepFacts, way] of ways) {
         let requests = 0;
         let [source, target] = ["first", ""];
         beforeEach(backend, ({ type, item }) => {
-          if (type === "GET" || (type !== "CHANGE" && isOwnFile(item))) return;
+          if (type === "GET" || (type !== "CHANGE" && isInternalFile(item))) return;
           if (++requests === sourceAt) backend.put("a", source = "newer");
           if (requests === targetAt) backend.put("b", target = "other");
         });

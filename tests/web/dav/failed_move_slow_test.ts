@@ -1,7 +1,7 @@
 /** A MOVE of a folder copies and deletes files. This test interrupts it by letting requests fail. */
 import { assert, assertEquals } from "@std/assert";
 import { ResourceError } from "../../../lib/files/problem.ts";
-import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { FolderCopy } from "../../../lib/web/dav/folder_copy.ts";
 import { ChangedError, Resources } from "../../../lib/web/dav/resources.ts";
@@ -31,7 +31,7 @@ Deno.test("a MOVE of a folder that fails loses nothing, and can be repeated", as
       const resources = new Resources(backend);
       const copying = { from: "old", to: "new", isMove: true, isDeep: true, replaces: undefined };
       const move = async (): Promise<void> => {
-        const isRepeated = await resources.own.text(`${ownNames.markers}old`) === "new";
+        const isRepeated = await resources.internal.text(`${internalNames.markers}old`) === "new";
         try {
           await new FolderCopy(resources).copy({ ...copying, isRepeated });
         } catch (error) {
@@ -39,7 +39,7 @@ Deno.test("a MOVE of a folder that fails loses nothing, and can be repeated", as
           await move();
         }
       };
-      const textAt = async (path: string) => await resources.own.text(path);
+      const textAt = async (path: string) => await resources.internal.text(path);
       for (const requests of breaks) {
         backend.requestsLeft = requests;
         let isBroken = false;

@@ -1,7 +1,7 @@
 /** Uploads from web pages with a signed policy. */
 import { assertEquals, assertThrows } from "@std/assert";
 import { createHmac } from "node:crypto";
-import { encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/own_files/access_key.ts";
+import { encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/internal_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { checkPolicy } from "../../../lib/web/s3/form.ts";
 import { type S3Code, S3Error } from "../../../lib/web/s3/s3_error.ts";

@@ -1,7 +1,7 @@
 /** Objects whose keys no file can have, or that have another form of Unicode, for all programs. */
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
-import { ownNames } from "../../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import { indexNameOf, legacyNameOf } from "../../../lib/protocol/s3/object_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { Ring } from "../../server/ring.ts";
@@ -82,7 +82,7 @@ testWithNet(
         assertEquals((await s3(targetOf(key))).status, 404, key);
       }
       assertEquals(await list(), []);
-      const index = await Array.fromAsync(client.list(ownNames.objectIndex));
+      const index = await Array.fromAsync(client.list(internalNames.objectIndex));
       assertEquals(index, []);
       // A backup has no metadata of S3, and so no decomposed names.
       for (const [name, text] of files) {

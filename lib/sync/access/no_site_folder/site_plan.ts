@@ -14,10 +14,10 @@ import { guardAmong, usersOf } from "../../../files/access/site_rules.ts";
 import { redirectsName } from "../../../files/site/redirects.ts";
 import type { SiteHeaders } from "../../../files/site/site_headers.ts";
 import { lineOfRecord, listedFilesMax } from "../../../protocol/change_list.ts";
-import { isClosing, markerLine } from "../../../protocol/own_files/marker.ts";
-import type { ListedMirror } from "../../../protocol/own_files/mirror_list.ts";
-import { placeOf } from "../../../protocol/own_files/own_files.ts";
-import { isPublished, linesOfPrivacy } from "../../../protocol/own_files/privacy.ts";
+import { isClosing, markerLine } from "../../../protocol/internal_files/marker.ts";
+import type { ListedMirror } from "../../../protocol/internal_files/mirror_list.ts";
+import { placeOf } from "../../../protocol/internal_files/names.ts";
+import { isPublished, linesOfPrivacy } from "../../../protocol/internal_files/privacy.ts";
 import { factOf, withFacts } from "../../../protocol/records/facts.ts";
 import {
   folderAbove,

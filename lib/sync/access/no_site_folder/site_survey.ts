@@ -7,8 +7,8 @@ import { ChangedError, RingError } from "../../../client/ring_error.ts";
 import { compareMembers } from "../../../client/verification.ts";
 import { decodeRules } from "../../../files/site/path_table.ts";
 import { SiteHeaders } from "../../../files/site/site_headers.ts";
-import { ownNames } from "../../../protocol/own_files/own_files.ts";
-import { siteFolderOf } from "../../../protocol/own_files/privacy.ts";
+import { internalNames } from "../../../protocol/internal_files/names.ts";
+import { siteFolderOf } from "../../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
 import { isFromGuest } from "../../../protocol/records/guest_files.ts";
 import { folderAbove, isHeadersFile } from "../../../protocol/records/name.ts";
@@ -84,7 +84,7 @@ export async function surveyRing(
   }
   const { mirrors } = await readMirrorList(client, status);
   const markers = await listMarkers(client);
-  const settings = await Array.fromAsync(client.list(ownNames.privacy, { tombstones: true }));
+  const settings = await Array.fromAsync(client.list(internalNames.privacy, { tombstones: true }));
   const formerSites = settings.flatMap(({ name }) => siteFolderOf(name) ?? []);
   return { privacy: status, formerSites, files, markers, headers, mounts, domains, mirrors, keys };
 }

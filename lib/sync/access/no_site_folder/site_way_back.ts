@@ -1,7 +1,7 @@
 /** Plans `ring site --off`. Marks count again afterwards, so they have to say what the site folder has said. */
 import { guardAmong } from "../../../files/access/site_rules.ts";
-import { isClosing, markerLine } from "../../../protocol/own_files/marker.ts";
-import { isPublished, siteNameOf } from "../../../protocol/own_files/privacy.ts";
+import { isClosing, markerLine } from "../../../protocol/internal_files/marker.ts";
+import { isPublished, siteNameOf } from "../../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
 import { topOf } from "../../../protocol/records/name.ts";
 import type { Privacy } from "../../../protocol/requests.ts";

@@ -16,10 +16,10 @@ import { exists } from "../../folder/write_file.ts";
 import { isMissing } from "../../local_error.ts";
 import { namesText } from "../../words.ts";
 import { AsideDatabases } from "../databases/aside_databases.ts";
-import { ownFolder } from "../notice/local_tree.ts";
+import { internalFolder } from "../notice/local_tree.ts";
 
 /** The path of the folder in a mirror. */
-export const asideFolder = `${ownFolder}/replaced`;
+export const asideFolder = `${internalFolder}/replaced`;
 
 /** How many days a copy stays there. */
 export const asideDays = 30;

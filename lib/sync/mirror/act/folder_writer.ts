@@ -26,16 +26,16 @@ import { type FileFacts, sizeAndDate } from "../note/state.ts";
 import {
   type DiskTraits,
   factsOf,
+  internalFolder,
   type LocalTree,
   type Obstacle,
-  ownFolder,
   withExecutableBits,
 } from "../notice/local_tree.ts";
 import { isExecutable } from "../plan.ts";
 import { AsideFiles } from "./aside_files.ts";
 import { removeStaged } from "./staged_folder.ts";
 
-const temporaryFolder = `${ownFolder}/tmp`;
+const temporaryFolder = `${internalFolder}/tmp`;
 
 /** How long a replaced file is kept, in milliseconds. */
 const replacedMs = 10_000;
@@ -60,7 +60,7 @@ interface Replaced {
 export function makeOwnFolder(root: string): void {
   Deno.mkdirSync(`${root}/${temporaryFolder}`, { recursive: true, mode: 0o700 });
   try {
-    const path = `${root}/${ownFolder}/.gitignore`;
+    const path = `${root}/${internalFolder}/.gitignore`;
     if (!exists(path) || Deno.statSync(path).size === 0) Deno.writeTextFileSync(path, "*\n");
   } catch (error) {
     // A mirror starts on a full disk, too. The next start tries again.

@@ -3,7 +3,7 @@
  * The ring refuses the one that comes second, and the mirror of that one makes the copy.
  */
 import type { RingClient } from "../../../client/client.ts";
-import { markerNameOf } from "../../../protocol/own_files/marker.ts";
+import { markerNameOf } from "../../../protocol/internal_files/marker.ts";
 import { foldersOf } from "../../../protocol/records/name.ts";
 import { sendAll } from "../../send/send.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";

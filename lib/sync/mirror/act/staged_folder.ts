@@ -10,10 +10,10 @@ import { existsSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { ifFound } from "../../../storage/system/data_directory.ts";
 import type { FileFacts } from "../note/state.ts";
-import { type DiskTraits, factsOf, type LocalTree, ownFolder, withExecutableBits } from "../notice/local_tree.ts";
+import { type DiskTraits, factsOf, internalFolder, type LocalTree, withExecutableBits } from "../notice/local_tree.ts";
 
 /** Older releases do not start if `.ring/tmp` has a folder. */
-const stagingFolder = `${ownFolder}/new`;
+const stagingFolder = `${internalFolder}/new`;
 
 const setgidBit = 0o2000;
 

@@ -17,10 +17,10 @@ import { readableNames, syncPath } from "../../../runtime/system/files.ts";
 import { ifFound } from "../../../storage/system/data_directory.ts";
 import { isMissing } from "../../local_error.ts";
 import { type FileFacts, sizeAndDate } from "../note/state.ts";
-import { factsOf, ownFolder } from "../notice/local_tree.ts";
+import { factsOf, internalFolder } from "../notice/local_tree.ts";
 
 /** The path of the folder in a mirror. */
-const databasesFolder = `${ownFolder}/databases`;
+const databasesFolder = `${internalFolder}/databases`;
 
 /** A database or a log. `ending` is one of {@linkcode databaseEndings}. */
 export interface DatabaseFile {

@@ -1,6 +1,6 @@
 /**
  * Mirrors folders without files. In the ring, a folder exists while it has files or a marker
- * (`lib/protocol/own_files/marker.ts`). The state has the stamp of each marker whose folder is here.
+ * (`lib/protocol/internal_files/marker.ts`). The state has the stamp of each marker whose folder is here.
  *
  * | change                                          | result                                                       |
  * | ----------------------------------------------- | ------------------------------------------------------------ |
@@ -14,9 +14,9 @@
  */
 import type { RingClient } from "../../../client/client.ts";
 import { RingError } from "../../../client/ring_error.ts";
-import { markerLine, markerNameOf } from "../../../protocol/own_files/marker.ts";
+import { markerLine, markerNameOf } from "../../../protocol/internal_files/marker.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
-import { foldersOf, isOwnFile, isWithin, nameError, parentOf } from "../../../protocol/records/name.ts";
+import { foldersOf, isInternalFile, isWithin, nameError, parentOf } from "../../../protocol/records/name.ts";
 import { originOf } from "../../../protocol/records/origin.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { Turns } from "../../../runtime/turn.ts";
@@ -336,7 +336,7 @@ function awaitedFolders({ ring }: MirrorParts): ReadonlySet<string> {
 function takesPart(name: string, parts: MirrorParts): boolean {
   const { selection, ring } = parts;
   return selection.reasonForFolder(name) === undefined && !ring.isInBucket(`${name}/`) &&
-    !isOwnFile(ring.nameInRing(`${name}/`)) && nameError(markerOf(name, parts)) === undefined;
+    !isInternalFile(ring.nameInRing(`${name}/`)) && nameError(markerOf(name, parts)) === undefined;
 }
 
 function isEmpty(name: string, { tree, selection }: MirrorParts): boolean {

@@ -1,5 +1,5 @@
 /** Remembers which folders of a mirror are private, and closes them again if the servers have lost that. */
-import { isClosing } from "../../../protocol/own_files/marker.ts";
+import { isClosing } from "../../../protocol/internal_files/marker.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { planAccess } from "../../access/access_plan.ts";
 import { findPublic } from "../../public_places.ts";

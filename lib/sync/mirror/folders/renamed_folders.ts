@@ -27,7 +27,7 @@ import { shellWord } from "../../words.ts";
 import type { Planned } from "../mirror.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { unknownChangeTime } from "../note/state.ts";
-import { ownFolder } from "../notice/local_tree.ts";
+import { internalFolder } from "../notice/local_tree.ts";
 import { type Entry, type FolderStep, isExecutable, type RingStep } from "../plan.ts";
 import { findRepository } from "../report/left_repositories.ts";
 import { undoText } from "../report/notes.ts";
@@ -275,7 +275,7 @@ export function assertPlaceExists({ path, place, tree, ring, state, selection, h
   throw new LocalError(
     `Nothing is mirrored, as the folder ${prefix} is gone in the ring (${what}). ` +
       (command === undefined ? "" : `To bring it back: ${undoText(command, { hasKey })}. `) +
-      `To follow it, delete ${path}/${ownFolder} and start again: ring mirror ${folder} --to NAME/` +
+      `To follow it, delete ${path}/${internalFolder} and start again: ring mirror ${folder} --to NAME/` +
       `${isPrivate ? " --private" : ""}. If it is to be deleted, delete the files here, too`,
   );
 }

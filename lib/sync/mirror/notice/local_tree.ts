@@ -11,7 +11,7 @@ import { isMissing, LocalError, localFailure } from "../../local_error.ts";
 import { type FileFacts, isSameFile, sizeAndDate } from "../note/state.ts";
 
 /** The folder for the state, and for files that are being downloaded or were just replaced. */
-export const ownFolder = ".ring";
+export const internalFolder = ".ring";
 
 /** A file in the folder. */
 export interface FoundFile {

@@ -21,7 +21,7 @@ import { withoutReported } from "../report/left_repositories.ts";
 import type { Notes } from "../report/notes.ts";
 import type { Alarm } from "../wait/alarm.ts";
 import { beforeStart } from "../wait/waiting.ts";
-import { type Found, type LocalTree, ownFolder } from "./local_tree.ts";
+import { type Found, internalFolder, type LocalTree } from "./local_tree.ts";
 import type { MirroredNames } from "./mirrored_names.ts";
 
 /** A file that its program leaves open is complete after this pause, in milliseconds. */
@@ -118,7 +118,7 @@ export class MirroredFolder implements Disposable {
 
   /** The path of the state in a folder. */
   static statePath(folder: string): string {
-    return `${folder}/${ownFolder}/mirror.db`;
+    return `${folder}/${internalFolder}/mirror.db`;
   }
 
   constructor(options: MirroredFolderOptions) {
@@ -247,7 +247,7 @@ export class MirroredFolder implements Disposable {
 
   #handleEvent(event: FolderEvent): void {
     const { tree, alarm } = this.#options;
-    const own = `${tree.root}/${ownFolder}/`;
+    const own = `${tree.root}/${internalFolder}/`;
     const paths = event.paths.filter((path) => !path.startsWith(own));
     if (paths.length === 0 && event.flag !== "rescan") return;
     const at = this.#touchedAt = this.#options.clock.now();

@@ -15,7 +15,7 @@ import { exists } from "../../folder/write_file.ts";
 import type { MirrorState } from "../note/state.ts";
 import type { LeftOut, Notes } from "../report/notes.ts";
 import { isMirror } from "../start/nested_mirrors.ts";
-import { factsOf, type LocalTree, ownFolder } from "./local_tree.ts";
+import { factsOf, internalFolder, type LocalTree } from "./local_tree.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 
 /** The parts and settings of {@linkcode MirroredNames}. */
@@ -133,7 +133,7 @@ export class MirroredNames {
   /** Notes that the folder has this name: it may be a reason to leave out its parent. */
   noteName(name: string): void {
     const parent = parentOf(name);
-    if (parent !== "" && basename(name) === ownFolder && isMirror(this.#tree.pathOf(parent))) {
+    if (parent !== "" && basename(name) === internalFolder && isMirror(this.#tree.pathOf(parent))) {
       this.#inner.add(parent);
       this.#folders.clear();
     }
@@ -226,7 +226,7 @@ export class MirroredNames {
     const parent = parentOf(name);
     const marked = this.#marked.get(parent) ?? this.#marked.get(name);
     if (marked !== undefined) return marked;
-    if (parent === "" && [ownFolder, ignoreFileName].includes(name.toLowerCase())) return "ignored";
+    if (parent === "" && [internalFolder, ignoreFileName].includes(name.toLowerCase())) return "ignored";
     if (parent !== "" && !this.#folders.has(parent)) {
       this.#folders.set(parent, this.#reasonFor(parent, "/"));
     }

@@ -7,8 +7,8 @@
 import type { RingClient } from "../../../client/client.ts";
 import type { Remote } from "../../../client/remote.ts";
 import { RingError } from "../../../client/ring_error.ts";
-import { markerNameOf } from "../../../protocol/own_files/marker.ts";
-import { ownNames } from "../../../protocol/own_files/own_files.ts";
+import { markerNameOf } from "../../../protocol/internal_files/marker.ts";
+import { internalNames } from "../../../protocol/internal_files/names.ts";
 import { withFacts } from "../../../protocol/records/facts.ts";
 import { nameError } from "../../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../../protocol/requests.ts";
@@ -404,7 +404,7 @@ export class MirroredRing {
     const state = this.#state;
     const lost = new Map(state.folders().map((name) => [name, state.findFolder(name)?.stamp ?? ""]));
     const outdated = new Map(this.#markers);
-    const records = await Array.fromAsync(client.list(ownNames.markers + this.#prefix, { tombstones: true }));
+    const records = await Array.fromAsync(client.list(internalNames.markers + this.#prefix, { tombstones: true }));
     for (const record of records) {
       const name = this.#folderOf(record);
       outdated.delete(name);
@@ -431,7 +431,7 @@ export class MirroredRing {
 
   /** The name of the folder of a marker; empty for the folder of the mirror itself. */
   #folderOf({ name }: Pick<FileRecord, "name">): string {
-    return this.localName({ name: name.slice(ownNames.markers.length) });
+    return this.localName({ name: name.slice(internalNames.markers.length) });
   }
 
   #noteMarker(record: FileRecord): void {
@@ -471,7 +471,7 @@ export class MirroredRing {
   }
 
   #note(record: FileRecord): void {
-    if (record.name.startsWith(ownNames.markers)) return this.#noteMarker(record);
+    if (record.name.startsWith(internalNames.markers)) return this.#noteMarker(record);
     const name = this.localName(record);
     if (name === "" || nameError(name) !== undefined) return;
     const known = this.#changed.get(name) ?? this.#state.find(name);

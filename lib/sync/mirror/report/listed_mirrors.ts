@@ -6,8 +6,8 @@ import {
   decodeMirrorList,
   emptyMirrorList,
   type MirrorList,
-} from "../../../protocol/own_files/mirror_list.ts";
-import { ownNames } from "../../../protocol/own_files/own_files.ts";
+} from "../../../protocol/internal_files/mirror_list.ts";
+import { internalNames } from "../../../protocol/internal_files/names.ts";
 import type { StatusAnswer } from "../../../protocol/requests.ts";
 import { readText } from "../../ring_files.ts";
 
@@ -16,7 +16,7 @@ export async function readMirrorList(client: RingClient, { id, members }: Status
   const hasAllFiles = members.some((member) => member.id === id && member.status === "alive");
   if (!hasAllFiles || client.secret?.user !== undefined) return emptyMirrorList;
   try {
-    const text = await readText(client, ownNames.mirrors);
+    const text = await readText(client, internalNames.mirrors);
     return currentList(decodeMirrorList(text), { members, now: Date.now() });
   } catch (error) {
     // The status of the servers matters most when they cannot serve files.

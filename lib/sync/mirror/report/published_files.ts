@@ -1,7 +1,7 @@
 /** Finds out which changes of a mirror publish or share files, or lock a domain, and tells the user. */
 import { ReaderMap } from "../../../client/reader_map.ts";
 import { ruleBytesMax } from "../../../files/site/path_table.ts";
-import { isPublished } from "../../../protocol/own_files/privacy.ts";
+import { isPublished } from "../../../protocol/internal_files/privacy.ts";
 import { folderAbove, foldersOf, isHeadersFile, parentOf } from "../../../protocol/records/name.ts";
 import { emptySha256 } from "../../../ring/file_record.ts";
 import {

@@ -1,6 +1,6 @@
 /**
- * Tells the ring how a mirror is doing, for `ring status` and the page (`lib/protocol/own_files/mirror_list.ts`). Each
- * report is a write on all servers, so ordinary saves cause none.
+ * Tells the ring how a mirror is doing, for `ring status` and the page (`lib/protocol/internal_files/mirror_list.ts`).
+ * Each report is a write on all servers, so ordinary saves cause none.
  */
 import { randomUUID } from "node:crypto";
 import type { RingClient } from "../../../client/client.ts";
@@ -12,7 +12,7 @@ import {
   mirrorEventsMax,
   splitEvents,
   stuckNamedMax,
-} from "../../../protocol/own_files/mirror_list.ts";
+} from "../../../protocol/internal_files/mirror_list.ts";
 import type { MirrorEvent, MirrorReport } from "../../../protocol/requests.ts";
 import { hostName } from "../../host_name.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";

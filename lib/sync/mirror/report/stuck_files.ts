@@ -10,7 +10,7 @@ import { exclusionSentence, ignoreFileName } from "../../folder/excluded_files.t
 import { sizeText } from "../../words.ts";
 import { isSqlite } from "../databases/database_logs.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
-import { obstacles, ownFolder } from "../notice/local_tree.ts";
+import { internalFolder, obstacles } from "../notice/local_tree.ts";
 import { choiceFor } from "./notes.ts";
 
 /** After this time, a file that keeps changing is stuck, and so is a download that has stopped, in milliseconds. */
@@ -112,7 +112,7 @@ export class StuckFiles {
     if (rule === "mirror") {
       return {
         reason: `${name}/ is left out, as it is a mirror itself. To keep it so, add /${name}/ to ${ignoreFileName}; ` +
-          `to mirror it here, end its mirror, and delete ${name}/${ownFolder}`,
+          `to mirror it here, end its mirror, and delete ${name}/${internalFolder}`,
       };
     }
     if (rule !== undefined && rule !== "unfinished") return "free";

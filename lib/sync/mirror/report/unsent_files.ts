@@ -6,7 +6,7 @@
  * The state has the checked lines: those that left out no such file. The report ends when the files are gone, when
  * their line is gone, or when a comment in `.ringignore` says that they belong only here.
  */
-import { fitText } from "../../../protocol/own_files/mirror_list.ts";
+import { fitText } from "../../../protocol/internal_files/mirror_list.ts";
 import { isForNewFiles } from "../../../protocol/records/excluded_names.ts";
 import { databaseOf } from "../../../protocol/records/sqlite_files.ts";
 import type { MirrorReport } from "../../../protocol/requests.ts";
@@ -20,7 +20,7 @@ import { namesText } from "../../words.ts";
 import { FolderIdentities } from "../folders/folder_identity.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import { isSameFile } from "../note/state.ts";
-import { ownFolder } from "../notice/local_tree.ts";
+import { internalFolder } from "../notice/local_tree.ts";
 import type { RingStep } from "../plan.ts";
 import { isMirror } from "../start/nested_mirrors.ts";
 
@@ -95,7 +95,7 @@ export class UnsentFiles {
   /** Looks among the ignored folders for those whose files these steps delete in the ring. */
   async findHidden(steps: readonly RingStep[]): Promise<void> {
     const { tree, folder } = this.#parts;
-    const places = [...folder.ignoredFolders].filter((name) => name !== ownFolder);
+    const places = [...folder.ignoredFolders].filter((name) => name !== internalFolder);
     if (places.length === 0) return;
     const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
     const deleted = steps.flatMap(({ type, name }) => type === "remove" && !moved.has(name) ? name : []);
@@ -147,7 +147,7 @@ export class UnsentFiles {
     for (const { name, isDirectory } of await unlessClosed(() => tree.list(folder)) ?? []) {
       if (turns.isOver) await turns.share();
       const reason = isDirectory ? selection.reasonForFolder(name) : selection.reasonForFile(name);
-      if (name === ownFolder || (reason !== "ignored" && (reason !== undefined || !isDirectory))) continue;
+      if (name === internalFolder || (reason !== "ignored" && (reason !== undefined || !isDirectory))) continue;
       const former = before.reasonForName(isDirectory ? `${name}/` : name);
       const tookPart = former === undefined ||
         (former !== "ignored" && isForNewFiles(former) &&

@@ -12,8 +12,8 @@ import type { RingClient } from "../../../client/client.ts";
 import { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
 import { RingError } from "../../../client/ring_error.ts";
-import { markerLine } from "../../../protocol/own_files/marker.ts";
-import { isOwnFile, nameError, quotePath } from "../../../protocol/records/name.ts";
+import { markerLine } from "../../../protocol/internal_files/marker.ts";
+import { isInternalFile, nameError, quotePath } from "../../../protocol/records/name.ts";
 import type { StatusAnswer, Visitors } from "../../../protocol/requests.ts";
 import { reportKeys } from "../../access/readers_report.ts";
 import { isInSite } from "../../deploy/spared_files.ts";
@@ -71,7 +71,7 @@ export function choosePlace(
   },
 ): MirroredPlace {
   const name = basename(resolve(folder)).normalize();
-  const own = nameError(name) === undefined && !isOwnFile(`${name}/`) ? `${name}/` : undefined;
+  const own = nameError(name) === undefined && !isInternalFile(`${name}/`) ? `${name}/` : undefined;
   const isOpen = before === undefined && from === undefined && own !== undefined;
   const isPrivate = isAsked || before?.isPrivate === true || (isOpen && wantsPrivate(own));
   // A mirror of the whole ring cannot become a private one.

@@ -1,7 +1,7 @@
 /** Guesses who gains files by moves and restores, for a server without `namesGains`. It misses revived links. */
 import { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
-import { isPublished } from "../../../protocol/own_files/privacy.ts";
+import { isPublished } from "../../../protocol/internal_files/privacy.ts";
 import { folderAbove, isWithin } from "../../../protocol/records/name.ts";
 import type { StatusAnswer, Verdict } from "../../../protocol/requests.ts";
 import { commonName } from "../../places.ts";

@@ -4,9 +4,9 @@
  * `tests/cli/access/computers_slow_test.ts`.
  */
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { createKey, encodeKey, keyFileOf } from "../../../../lib/protocol/own_files/access_key.ts";
-import { encodeMount, mountFileOf } from "../../../../lib/protocol/own_files/mount.ts";
-import { ownNames } from "../../../../lib/protocol/own_files/own_files.ts";
+import { createKey, encodeKey, keyFileOf } from "../../../../lib/protocol/internal_files/access_key.ts";
+import { encodeMount, mountFileOf } from "../../../../lib/protocol/internal_files/mount.ts";
+import { internalNames } from "../../../../lib/protocol/internal_files/names.ts";
 import type { ClientRequest, ComputerAct } from "../../../../lib/protocol/requests.ts";
 import { ConnectionError } from "../../../../lib/protocol/wire/connection.ts";
 import { type LineRequest, makeTicket } from "../../../../lib/protocol/wire/line_messages.ts";
@@ -110,11 +110,15 @@ testWithoutSite(
       ...own.map((item) => ({ type: "GET", item })),
       { type: "RELAY", address },
     ];
-    const fixed = [ownNames.computers + secret.computer, `${ownNames.invitations}1`, `${ownNames.linkTimes}ben`];
+    const fixed = [
+      internalNames.computers + secret.computer,
+      `${internalNames.invitations}1`,
+      `${internalNames.linkTimes}ben`,
+    ];
     const written = [
       ...fixed,
       keyFileOf("ben"),
-      `${ownNames.logins}0123456789`,
+      `${internalNames.logins}0123456789`,
       mountFileOf("_ring/"),
       purgedFolder + fixed[0],
     ];

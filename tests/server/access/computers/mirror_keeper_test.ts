@@ -10,8 +10,8 @@ import {
   type ListedMirror,
   mirrorsMax,
   readMirrorReport,
-} from "../../../../lib/protocol/own_files/mirror_list.ts";
-import { ownNames } from "../../../../lib/protocol/own_files/own_files.ts";
+} from "../../../../lib/protocol/internal_files/mirror_list.ts";
+import { internalNames } from "../../../../lib/protocol/internal_files/names.ts";
 import type { MirrorReport } from "../../../../lib/protocol/requests.ts";
 import { hostName } from "../../../../lib/sync/host_name.ts";
 import { readText } from "../../../../lib/sync/ring_files.ts";
@@ -104,7 +104,7 @@ testWithoutSite("a mirror with a key is listed, and only the secret opens the li
   assertEquals([(await getList(owner)).status, (await getList(owner, key)).status], [401, 403]);
   owner.logIn(key);
   assert(!(await owner.run("status")).output.includes("laptop"));
-  await assertRejects(() => owner.context().ask((client) => client.get(ownNames.mirrors)), RingError);
+  await assertRejects(() => owner.context().ask((client) => client.get(internalNames.mirrors)), RingError);
 });
 
 testWithoutSite("without a secret, the list has no names that need a password", async (owner) => {
@@ -191,9 +191,9 @@ testWithoutSite("the entries that an older release still shows stay listed until
   }));
   const backups = [90, 101].map((days) => ({ machine: "nas", path: `/${days}`, triedAt: ago(days), intervalMs: 1 }));
   const body = new TextEncoder().encode(JSON.stringify({ version: 1, mirrors, events: [], backups }));
-  await owner.context().ask((client) => client.put(ownNames.mirrors, { size: body.length, body }));
+  await owner.context().ask((client) => client.put(internalNames.mirrors, { size: body.length, body }));
   const stored = await eventually(async () => {
-    const list = decodeMirrorList(await owner.context().ask((client) => readText(client, ownNames.mirrors)));
+    const list = decodeMirrorList(await owner.context().ask((client) => readText(client, internalNames.mirrors)));
     return list.isLasting && list;
   });
   const inAYear = currentList(stored, { members: [], now: ago(-365) });

@@ -1,7 +1,7 @@
 /** The verdicts that depend on addresses and dates. `tests/cli/access/forget_slow_test.ts` has all others. */
 import { assertEquals } from "@std/assert";
-import type { Computer } from "../../../../lib/protocol/own_files/computer.ts";
-import type { StoredLogin } from "../../../../lib/protocol/own_files/login_files.ts";
+import type { Computer } from "../../../../lib/protocol/internal_files/computer.ts";
+import type { StoredLogin } from "../../../../lib/protocol/internal_files/login_files.ts";
 import { type Evidence, judgeForgotten } from "../../../../lib/server/access/computers/verdict.ts";
 
 function computer(name: string, fields: Partial<Computer>): Evidence["computers"][number] {

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../../../lib/client/client.ts";
 import { ChangedError } from "../../../../lib/client/ring_error.ts";
-import { decodeDeploys, foldersMax } from "../../../../lib/protocol/own_files/last_deploys.ts";
+import { decodeDeploys, foldersMax } from "../../../../lib/protocol/internal_files/last_deploys.ts";
 import type { Deploy, ListedFile, Replaceable } from "../../../../lib/protocol/requests.ts";
 import { addDeploy } from "../../../../lib/server/backend/changes/deploys.ts";
 import { needs } from "../../../support/permission.ts";

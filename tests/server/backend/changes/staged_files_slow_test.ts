@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { RingClient } from "../../../../lib/client/client.ts";
 import { encodeList } from "../../../../lib/protocol/change_list.ts";
-import { keyFileOf } from "../../../../lib/protocol/own_files/access_key.ts";
+import { keyFileOf } from "../../../../lib/protocol/internal_files/access_key.ts";
 import { sampleBytes, sha256 } from "../../../e2e/sample.ts";
 import { LargeOwner, permissions } from "../../../sync/large_files.ts";
 

@@ -1,7 +1,7 @@
 /** Objects of S3 that older servers have hidden, because no file can have their keys. */
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../../../lib/client/client.ts";
-import { ownNames } from "../../../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../../../lib/protocol/internal_files/names.ts";
 import { legacyNameOf } from "../../../../lib/protocol/s3/object_key.ts";
 import { Secret } from "../../../../lib/protocol/wire/secret.ts";
 import { stampMillis } from "../../../../lib/ring/stamp.ts";
@@ -18,7 +18,7 @@ testWithNet("they become ordinary files as soon as no older server is in the rin
   const s3 = clientOf(ring, 1);
   const namesIn = async (prefix: string) =>
     (await Array.fromAsync(client.list(prefix))).map(({ name }) => name).filter((name) =>
-      !name.startsWith(ownNames.keys)
+      !name.startsWith(internalNames.keys)
     );
   try {
     await s3({ method: "PUT", target: "/data" });
@@ -39,11 +39,11 @@ testWithNet("they become ordinary files as soon as no older server is in the rin
       // A new server has stored it, and then an older one has replaced it.
       await put("data/．．", "older");
       for (const [key, text] of texts) await put(legacyNameOf({ bucket: "data", key }), text);
-      assertEquals((await namesIn(ownNames.objects)).length, texts.size);
+      assertEquals((await namesIn(internalNames.objects)).length, texts.size);
     }
-    const hidden = await Array.fromAsync(client.list(ownNames.objects));
+    const hidden = await Array.fromAsync(client.list(internalNames.objects));
     const at = Math.max(...hidden.map(({ stamp }) => stampMillis(stamp)));
-    await eventually(async () => (await namesIn(ownNames.objects)).length === 0);
+    await eventually(async () => (await namesIn(internalNames.objects)).length === 0);
     assertEquals(await namesIn("data/"), ["data/2026/／/b.txt", "data/Müller", "data/．．"].sort());
     assertEquals(textsIn(await s3("/data"), "Key"), [...texts.keys()].sort());
     for (const [key, text] of texts) {
@@ -74,7 +74,7 @@ testWithNet("an object that was moved and then deleted does not come back", asyn
     "changeFiles",
     (changeFiles) =>
       async function (this: ServerBackend, files, options) {
-        const isMove = files.length === 2 && files.some(({ name }) => name.startsWith(ownNames.objects));
+        const isMove = files.length === 2 && files.some(({ name }) => name.startsWith(internalNames.objects));
         if (!isMove) return await changeFiles.call(this, files, options);
         first ??= this;
         if (this === first) {
@@ -92,7 +92,7 @@ testWithNet("an object that was moved and then deleted does not come back", asyn
     await s3({ method: "PUT", target: "/data" });
     const hidden = legacyNameOf({ bucket: "data", key: "2026//b.txt" });
     await client.put(hidden, { size: 1, body: new Uint8Array(1) });
-    await eventually(async () => (await Array.fromAsync(client.list(ownNames.objects))).length === 0);
+    await eventually(async () => (await Array.fromAsync(client.list(internalNames.objects))).length === 0);
     assertEquals((await s3({ method: "DELETE", target: "/data/2026//b.txt" })).status, 204);
     isDeleted.resolve();
     await hasEnded.promise;

@@ -8,7 +8,7 @@ import {
   troubleOf,
   withInstallation,
   withReport,
-} from "../../../../lib/protocol/own_files/backup_states.ts";
+} from "../../../../lib/protocol/internal_files/backup_states.ts";
 import { HealthNotes } from "../../../../lib/server/health/health_notes.ts";
 import { Jobs } from "../../../../lib/server/jobs.ts";
 import { Courier } from "../../../../lib/server/health/notifications/courier.ts";

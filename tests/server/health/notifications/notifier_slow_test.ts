@@ -1,7 +1,7 @@
 /** News of a ring: only one server sends each message, and only once. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { OwnFiles } from "../../../../lib/files/own_files.ts";
-import { ownNames } from "../../../../lib/protocol/own_files/own_files.ts";
+import { InternalFiles } from "../../../../lib/files/internal_files.ts";
+import { internalNames } from "../../../../lib/protocol/internal_files/names.ts";
 import type { ListedMember } from "../../../../lib/protocol/requests.ts";
 import { configureLog } from "../../../../lib/runtime/log.ts";
 import { HealthNotes } from "../../../../lib/server/health/health_notes.ts";
@@ -146,7 +146,9 @@ testWithNet(
     await servers.change("a", "dead");
     await servers.untilStored("gone a");
     await servers.change("b", "dead");
-    await new OwnFiles(servers.backend).put(ownNames.sentProblems, { text: '{"senders":["a","b"],"failed":["a"]}' });
+    await new InternalFiles(servers.backend).put(internalNames.sentProblems, {
+      text: '{"senders":["a","b"],"failed":["a"]}',
+    });
     await servers.change("ab", "alive");
     servers.start("b");
     assertEquals(await servers.next(2), ["a:4043 is back", "b"]);

@@ -1,12 +1,12 @@
 import { assertEquals } from "@std/assert";
-import { OwnFiles } from "../../../../lib/files/own_files.ts";
+import { InternalFiles } from "../../../../lib/files/internal_files.ts";
 import { ResourceError } from "../../../../lib/files/problem.ts";
-import { ownNames } from "../../../../lib/protocol/own_files/own_files.ts";
+import { internalNames } from "../../../../lib/protocol/internal_files/names.ts";
 import { SharedNotes } from "../../../../lib/server/health/notifications/shared_notes.ts";
 import { FakeBackend } from "../../../web/fake_backend.ts";
 import { replaceMethod } from "../../double.ts";
 
-const name = ownNames.sentProblems;
+const name = internalNames.sentProblems;
 
 for (const isFull of [false, true]) {
   Deno.test(`a server that ${isFull ? "is full" : "catches up"} reads the notes of another one at once`, async () => {
@@ -17,7 +17,7 @@ for (const isFull of [false, true]) {
     backend.list = (query) => Promise.resolve(backend.store.scan({ ...query, tombstones: false }));
     if (isFull) backend.look = () => undefined;
     for (const told of ["gone", "back"]) {
-      await new OwnFiles(backend).put(name, { text: JSON.stringify({ told }) });
+      await new InternalFiles(backend).put(name, { text: JSON.stringify({ told }) });
       if (isFull) backend.unstoredWrites++;
       assertEquals(await notes.read(), { told });
     }
@@ -29,7 +29,7 @@ Deno.test("a note that was refused before the server had joined is stored as soo
   const notes = new SharedNotes(backend, { name, now: () => 0 });
   {
     const refusal = new ResourceError(503, "This server is not in the ring yet");
-    using _ = replaceMethod(OwnFiles.prototype, "change", () => () => Promise.reject(refusal));
+    using _ = replaceMethod(InternalFiles.prototype, "change", () => () => Promise.reject(refusal));
     await notes.change("senders", () => ({ senders: ["a"] }));
   }
   assertEquals([await notes.read(), notes.isSaved], [{ senders: ["a"] }, false]);

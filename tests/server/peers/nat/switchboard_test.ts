@@ -1,7 +1,12 @@
 /** Access to the switchboard, and its limits. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { setImmediate } from "node:timers/promises";
-import { clientSecretIn, createKey, keyFileOf, passwordOf } from "../../../../lib/protocol/own_files/access_key.ts";
+import {
+  clientSecretIn,
+  createKey,
+  keyFileOf,
+  passwordOf,
+} from "../../../../lib/protocol/internal_files/access_key.ts";
 import { ConnectionError, FrameConnection } from "../../../../lib/protocol/wire/connection.ts";
 import {
   connectWithTicket,

@@ -8,7 +8,7 @@
 import { isStamp, type Stamp } from "../../ring/stamp.ts";
 import { nameError } from "../records/name.ts";
 import { isJsonObject } from "../wire/frame.ts";
-import { ownNames } from "./own_files.ts";
+import { internalNames } from "./names.ts";
 
 /** The content of a note. */
 export interface LinkNote {
@@ -34,12 +34,12 @@ export interface MoveNote extends LinkNote {
 
 /** The file with the note for the place in the key of a link. */
 export function linkNoteOf(name: string): string {
-  return ownNames.linkNotes + name;
+  return internalNames.linkNotes + name;
 }
 
 /** The file with the notes for its other places, the latest last. */
 export function moveNotesOf(name: string): string {
-  return ownNames.linkMoves + name;
+  return internalNames.linkMoves + name;
 }
 
 /** The note for the place that a link has reached last; `undefined` if that is the place in its key. */

@@ -4,7 +4,7 @@
  * A due record replaces the stored one, which then counts as an older version. If its body is not here, readers treat it
  * as a file whose body is lost: they ask the core, which fetches it or answers 503.
  */
-import { ownNames } from "../../protocol/own_files/own_files.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import type { Node } from "../../ring/node.ts";
 import { isPermission } from "../../ring/repair/urgency.ts";
@@ -62,7 +62,7 @@ export class KnownFiles {
     if (due.isEmpty) return stored;
     const newest = due.newest(name, stored);
     // The former certificate is still valid, and HTTPS must go on.
-    const isUnusable = newest !== stored && name.startsWith(ownNames.certificates) && !this.#hasBody(newest);
+    const isUnusable = newest !== stored && name.startsWith(internalNames.certificates) && !this.#hasBody(newest);
     return isUnusable ? stored : newest;
   }
 

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { kindOf, ownNames, placeOf, type Subject, subjectOf } from "../../../lib/protocol/own_files/own_files.ts";
+import { internalNames, kindOf, placeOf, type Subject, subjectOf } from "../../../lib/protocol/internal_files/names.ts";
 
 const id = "0".repeat(29);
 const subjects: readonly (readonly [string, Subject])[] = [
@@ -48,5 +48,5 @@ Deno.test("the names that released servers have stored stay the same", () => {
   const others = "folders/ properties/ locks/ keys/ keys/_ring/ keys/_ring/mounts/ uploads/ parts/ parts/open/ " +
     "parts/bytes/ parts/done/ certificates/ purged/ beside/";
   const stored = [...notices.split(" ").map((name) => `notices/${name}`), ...others.split(" ")];
-  assertEquals(stored.filter((name) => !Object.values(ownNames).includes(`_ring/${name}`)), []);
+  assertEquals(stored.filter((name) => !Object.values(internalNames).includes(`_ring/${name}`)), []);
 });

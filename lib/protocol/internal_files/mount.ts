@@ -1,7 +1,7 @@
 /**
  * Mounts: the files of a mounted folder are stored in an S3 bucket of another store, and not in the ring.
  *
- * A mount is a small file of the ring's own, `_ring/keys/_ring/mounts/FOLDER`, so all servers know it. The credentials
+ * A mount is a small internal file, `_ring/keys/_ring/mounts/FOLDER`, so all servers know it. The credentials
  * of the bucket in this file are encrypted with a key that is derived from the ring's secret. So this file alone,
  * without the secret, gives no access to the bucket.
  */
@@ -11,7 +11,7 @@ import { nameError, quoteText } from "../records/name.ts";
 import type { StoreHabits } from "../requests.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 import type { Secret } from "../wire/secret.ts";
-import { ownNames } from "./own_files.ts";
+import { internalNames } from "./names.ts";
 import { readHabits } from "./store_habits.ts";
 
 /**
@@ -70,12 +70,12 @@ const tagBytes = 16;
 
 /** The file with the mount of a folder, whose name ends with a slash. */
 export function mountFileOf(folder: string): string {
-  return ownNames.mounts + folder.replace(/\/$/, "");
+  return internalNames.mounts + folder.replace(/\/$/, "");
 }
 
 /** The folder that is mounted by the file with this name. */
 export function mountedFolderOf(name: string): string {
-  return `${name.slice(ownNames.mounts.length)}/`;
+  return `${name.slice(internalNames.mounts.length)}/`;
 }
 
 /** The content of the file with a mount. */

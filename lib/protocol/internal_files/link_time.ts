@@ -3,11 +3,11 @@
  * partition, that could undo a click on End. At servers of older releases, the link ends at its first time.
  */
 import type { Stamp } from "../../ring/stamp.ts";
-import { ownNames } from "./own_files.ts";
+import { internalNames } from "./names.ts";
 
 /** The file with the time of a link. */
 export function linkTimeOf(name: string): string {
-  return ownNames.linkTimes + name;
+  return internalNames.linkTimes + name;
 }
 
 /** `key` is the stamp of the link's key, and `until` in milliseconds since 1970; `Infinity` for no end. */

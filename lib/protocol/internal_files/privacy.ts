@@ -1,7 +1,7 @@
 /**
  * The privacy of a whole ring: in a private ring, visitors read only the folders and files that are published.
  *
- * Empty files of the ring's own store it, so every server has it, and no undo, move or restore of other files changes
+ * Empty internal files store it, so every server has it, and no undo, move or restore of other files changes
  * it:
  *
  * - `all` exists while the ring is private.
@@ -19,14 +19,14 @@ import { stampLast } from "../../ring/stamp.ts";
 import type { Acl } from "../records/facts.ts";
 import { quoteText } from "../records/name.ts";
 import type { ListedFile, Privacy } from "../requests.ts";
-import { ownNames } from "./own_files.ts";
+import { internalNames } from "./names.ts";
 
 /** The file that makes the ring private. */
-export const privateRingName = `${ownNames.privacy}all`;
+export const privateRingName = `${internalNames.privacy}all`;
 
-const publishedFolders = `${ownNames.privacy}folders/`;
-const publishedFiles = `${ownNames.privacy}files/`;
-const siteFolders = `${ownNames.privacy}site/`;
+const publishedFolders = `${internalNames.privacy}folders/`;
+const publishedFiles = `${internalNames.privacy}files/`;
+const siteFolders = `${internalNames.privacy}site/`;
 
 /** How many folders and files can be published one by one. */
 export const publishedMax = 200;
@@ -143,7 +143,7 @@ export function linesOfPrivacy({ isPrivate, published = [], site }: Privacy): re
 
 /** Whether a line of a change sets the ring's privacy. */
 export function isPrivacyLine({ name, sha256 = emptySha256 }: ListedFile): boolean {
-  return name.startsWith(ownNames.privacy) && sha256 === emptySha256 &&
+  return name.startsWith(internalNames.privacy) && sha256 === emptySha256 &&
     (name === privateRingName || (publishedPlaceOf(name) ?? siteFolderOf(name)) !== undefined);
 }
 

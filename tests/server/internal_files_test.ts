@@ -1,4 +1,4 @@
-/** The names of the ring's own files, such as locks and keys. */
+/** The names of the internal files, such as locks and keys. */
 import { assertEquals } from "@std/assert";
 import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { needs } from "../support/permission.ts";

@@ -1,5 +1,5 @@
 /**
- * The list of mirrors: one of the ring's own files, so it has no versions, and only the secret opens it.
+ * The list of mirrors: one of the internal files, so it has no versions, and only the secret opens it.
  *
  * 1. A mirror sends a report with its WATCH when its state has changed. It sends no heartbeats: its connection shows
  *    that it runs.

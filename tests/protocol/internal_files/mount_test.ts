@@ -7,7 +7,7 @@ import {
   mountedFolderOf,
   mountFileOf,
   parseBucketLocation,
-} from "../../../lib/protocol/own_files/mount.ts";
+} from "../../../lib/protocol/internal_files/mount.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 
 const secret = new Secret("the-secret-of-a-ring");

@@ -1,15 +1,15 @@
 /**
- * Markers: the ring's own files that stand for folders. A marker lets a folder exist without files, and has its
+ * Markers: the internal files that stand for folders. A marker lets a folder exist without files, and has its
  * permission. All names of folders here have a slash at the end.
  */
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import { type Acl, factOf, withFacts } from "../records/facts.ts";
 import type { ListedFile } from "../requests.ts";
-import { ownNames } from "./own_files.ts";
+import { internalNames } from "./names.ts";
 
 /** The name of the marker of a folder. */
 export function markerNameOf(folder: string): string {
-  return ownNames.markers + folder.slice(0, -1);
+  return internalNames.markers + folder.slice(0, -1);
 }
 
 /** The line of a change that asks to make a folder private, or public. */

@@ -1,13 +1,13 @@
 /**
- * The ring's own files: the table of all kinds. A feature that stores something in the ring adds a row.
+ * The internal files: the table of all kinds. A feature that stores something in the ring adds a row.
  *
  * Every server needs these files, but they are not part of a site. HTTP does not serve them, lists leave them out, and
  * so does a backup. The ring keeps no older versions of them (`hasVersions` in
- * `lib/storage/versions/version_rules.ts`). `lib/files/own_files.ts` reads and changes them.
+ * `lib/storage/versions/version_rules.ts`). `lib/files/internal_files.ts` reads and changes them.
  *
  * Put a new kind below `_ring/notices/`: servers and clients of all releases accept that folder, and hide it.
  */
-import { ownFolder, partsFolder, purgedFolder, stagingFolder } from "../../ring/file_record.ts";
+import { internalFolder, partsFolder, purgedFolder, stagingFolder } from "../../ring/file_record.ts";
 
 /** The thing that a file is about. Clients that may use it may use the file, too. */
 export interface Subject {
@@ -24,8 +24,8 @@ export interface Subject {
   readonly name: string;
 }
 
-/** One kind of the ring's own files. */
-interface OwnKind {
+/** One kind of the internal files. */
+interface InternalKind {
   /** The beginning of their names, or the name of the only one. It is stored, so it never changes. */
   readonly prefix: string;
   readonly about: Exclude<Subject["type"], "file">;
@@ -102,42 +102,44 @@ const table = {
   staged: { prefix: stagingFolder, about: "ring" },
   /** The kinds of later releases. */
   later: { prefix: "_ring/notices/", about: "ring" },
-  unknown: { prefix: ownFolder, about: "ring", isReserved: true },
-} as const satisfies Record<string, OwnKind>;
+  unknown: { prefix: internalFolder, about: "ring", isReserved: true },
+} as const satisfies Record<string, InternalKind>;
 
 /** The `prefix` of each kind. */
-export const ownNames = Object.fromEntries(
+export const internalNames = Object.fromEntries(
   Object.entries(table).map(([kind, { prefix }]) => [kind, prefix]),
 ) as Readonly<Record<keyof typeof table, string>>;
 
 /** The longest prefix comes first, as it counts if several match. */
-const ownKinds: readonly OwnKind[] = Object.values(table).sort((a, b) => b.prefix.length - a.prefix.length);
+const internalKinds: readonly InternalKind[] = Object.values(table).sort((a, b) => b.prefix.length - a.prefix.length);
 
 /** The folders of the files that are about one file or folder, and have its name. */
-export const pathFolders: readonly string[] = ownKinds.filter(({ about }) => about === "path").map(({ prefix }) =>
+export const pathFolders: readonly string[] = internalKinds.filter(({ about }) => about === "path").map(({ prefix }) =>
   prefix
 );
 
 /** The folders of the files that belong to a file or a folder, and are in its copies and backups. */
-export const copiedFolders: readonly string[] = ownKinds.filter(({ isCopied }) => isCopied).map(({ prefix }) => prefix);
+export const copiedFolders: readonly string[] = internalKinds.filter(({ isCopied }) => isCopied).map(({ prefix }) =>
+  prefix
+);
 
-/** The kind of one of the ring's own files; `undefined` for other files. */
-export function kindOf(name: string): OwnKind | undefined {
-  return name.startsWith(ownFolder) ? ownKinds.find(({ prefix }) => name.startsWith(prefix)) : undefined;
+/** The kind of one of the internal files; `undefined` for other files. */
+export function kindOf(name: string): InternalKind | undefined {
+  return name.startsWith(internalFolder) ? internalKinds.find(({ prefix }) => name.startsWith(prefix)) : undefined;
 }
 
 /**
  * The place of a file in the tree that people see: its name, or that of a folder, with a slash at its end, if it is the
- * marker of one. `undefined` for all others of the ring's own files.
+ * marker of one. `undefined` for all others of the internal files.
  */
 export function placeOf(name: string): string | undefined {
-  if (!name.startsWith(ownFolder)) return name;
-  return name.startsWith(ownNames.markers) ? `${name.slice(ownNames.markers.length)}/` : undefined;
+  if (!name.startsWith(internalFolder)) return name;
+  return name.startsWith(internalNames.markers) ? `${name.slice(internalNames.markers.length)}/` : undefined;
 }
 
 /** Whether a list of the names with `prefix` may have a file. Only a client that names an upload gets its parts. */
 export function isListedUnder(name: string, prefix: string): boolean {
-  return !name.startsWith(ownNames.parts) || subjectOf(prefix).type === "upload";
+  return !name.startsWith(internalNames.parts) || subjectOf(prefix).type === "upload";
 }
 
 const uploadId = /^[0-9a-z]{29}\//;

@@ -1,7 +1,7 @@
 /**
- * Reads and changes the small files that the ring stores for itself. `lib/protocol/own_files/own_files.ts` lists them.
+ * Reads and changes the small files that the ring stores for itself. `lib/protocol/internal_files/names.ts` lists them.
  */
-import { ownNames } from "../protocol/own_files/own_files.ts";
+import { internalNames } from "../protocol/internal_files/names.ts";
 import { pageRecordsMax } from "../ring/file_record.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { BodyReader } from "../storage/store.ts";
@@ -12,8 +12,11 @@ import type { Files } from "./backend.ts";
 import { ResourceError } from "./problem.ts";
 import { walk } from "./walk.ts";
 
-/** The own files of one ring. All methods throw a {@linkcode ResourceError} if the ring cannot read or store a file. */
-export class OwnFiles {
+/**
+ * The internal files of one ring. All methods throw a {@linkcode ResourceError} if the ring cannot read or store a
+ * file.
+ */
+export class InternalFiles {
   readonly #backend: Files;
 
   constructor(backend: Files) {
@@ -92,7 +95,7 @@ export class OwnFiles {
 
 /** Whether the owner has dismissed the problem with this ID, as far as this server knows. */
 export function isDismissedAt(backend: Pick<Files, "look">, id: string): boolean {
-  const record = backend.look(ownNames.dismissed + id);
+  const record = backend.look(internalNames.dismissed + id);
   return record !== undefined && !record.deleted;
 }
 

@@ -1,7 +1,7 @@
 /**
  * Keys: each has a name and a password, and gives access to some folders over HTTP.
  *
- * A key is a small file of the ring's own, `_ring/keys/_ring/NAME`, so all servers know it, and a removal reaches them
+ * A key is a small internal file, `_ring/keys/_ring/NAME`, so all servers know it, and a removal reaches them
  * like any deletion. The file has no password: servers derive it from the ring's secret, the name, and a random number
  * in the file. So a key that is made again has another password, and a new secret of the ring makes all keys invalid.
  */
@@ -10,7 +10,7 @@ import { isStamp, type Stamp } from "../../ring/stamp.ts";
 import { factOf } from "../records/facts.ts";
 import { nameError } from "../records/name.ts";
 import { Secret } from "../wire/secret.ts";
-import { ownNames } from "./own_files.ts";
+import { internalNames } from "./names.ts";
 
 /** A key, and the folders that it gives access to. */
 export interface AccessKey {
@@ -92,7 +92,7 @@ export function atPlace(key: AccessKey, place: string | undefined): AccessKey {
 
 /** The file of a key. */
 export function keyFileOf(name: string): string {
-  return ownNames.keys + name;
+  return internalNames.keys + name;
 }
 
 /** The content of the file. Older servers may ignore `isLink`, `met`, `label`, `from` and `cover`. */
