@@ -1,4 +1,4 @@
-/** Tries a new executable once, before the build calls it done: a server, a file, a small picture, and the page. */
+/** Tries a new executable once, before the build calls it done: a server, a file, a thumbnail, and the page. */
 import { join } from "node:path";
 import { system } from "../runtime/system/system.ts";
 import { getDirectly, withoutSettings } from "./local_ring.ts";

@@ -167,7 +167,7 @@ export const routes: readonly Route[] = [
   },
   { path: tusPath, isFolder: true, ...forTus },
   { path: tusPath.slice(0, -1), ...forTus },
-  { path: "_ring/picture", ...forPhotos, handle: ({ photos }, { request, side }) => photos.picture(request, side) },
+  { path: "_ring/picture", ...forPhotos, handle: ({ photos }, { request, side }) => photos.thumbnail(request, side) },
   { path: "_ring/taken.json", ...forPhotos, handle: compressed(({ photos }, { request }) => photos.dates(request)) },
   {
     path: "_ring/zip",

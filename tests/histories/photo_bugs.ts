@@ -1,32 +1,32 @@
-/** Planted bugs in small pictures, archives, and links that leave out places. */
+/** Planted bugs in thumbnails, archives, and links that leave out places. */
 import type { PlantedBug } from "./planted_bugs.ts";
 
 /** These bugs. */
 export const photoBugs: readonly PlantedBug[] = [
   {
     name: "a small picture is sent to all who may see the page",
-    rule: "pictures",
+    rule: "thumbnails",
     file: "lib/web/photos.ts",
     find: "await passwords.refusalOf(request, name, { isPast });",
     replace: "undefined;",
   },
   {
     name: "a small picture is found by the name of its photo, and outlasts a new content",
-    rule: "pictures",
-    file: "lib/files/photos/pictures.ts",
+    rule: "thumbnails",
+    file: "lib/files/photos/thumbnails.ts",
     find: "`${size} ${contentKeyOf(file)}`",
     replace: "`${size} ${file.name}`",
   },
   {
     name: "a small picture stays on the disk when its photo is purged",
-    rule: "pictures",
-    file: "lib/storage/bodies/picture_files.ts",
-    find: "this.#mayHaveAny ? pictureSizes : []",
+    rule: "thumbnails",
+    file: "lib/storage/bodies/thumbnail_files.ts",
+    find: "this.#mayHaveAny ? thumbnailSizes : []",
     replace: "[]",
   },
   {
     name: "a client can send the small picture of a photo",
-    rule: "pictures",
+    rule: "thumbnails",
     file: "lib/web/ring_routes.ts",
     find: "const found = routeOf(path);",
     replace: `const found = routeOf(path);
@@ -45,7 +45,7 @@ export const photoBugs: readonly PlantedBug[] = [
   {
     name: "a small picture is stored as a file of the ring",
     rule: "agreement",
-    file: "lib/files/photos/pictures.ts",
+    file: "lib/files/photos/thumbnails.ts",
     find: "    const isStored =",
     replace: `const { receiveFile, sourceOf } = await import("../file_request.ts");
       const named = { name: file.name + ".tile", size: picture.length };

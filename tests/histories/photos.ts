@@ -1,12 +1,12 @@
-/** The model of looking at photos: the rules about small pictures, and about links that leave out places. */
+/** The model of looking at photos: the rules about thumbnails, and about links that leave out places. */
 import { placeMark } from "./names.ts";
 import type { Evidence } from "./rules.ts";
 
-/** The name of the door for small pictures. A player's "picture" is the start of its file (`shortcuts.ts`). */
+/** The name of the door for thumbnails. A player's "picture" is the start of its file (`shortcuts.ts`). */
 export const pictureDoor = "a small picture";
 
-/** The small pictures that show something else than their file, to somebody else than its readers, or after its end. */
-export function* wrongPictures({ sent, model, views }: Evidence): Generator<string> {
+/** The thumbnails that show something else than their file, to somebody else than its readers, or after its end. */
+export function* wrongThumbnails({ sent, model, views }: Evidence): Generator<string> {
   for (const { person, door, name, contents } of sent) {
     const file = model.files.get(name);
     for (const content of door === pictureDoor ? contents : []) {
@@ -14,8 +14,8 @@ export function* wrongPictures({ sent, model, views }: Evidence): Generator<stri
       yield `${person.name} gets a picture of ${content} for ${name}`;
     }
   }
-  for (const [server, { leftPictures = [] }] of views) {
-    for (const content of leftPictures) yield `${server} still has a picture of ${content}`;
+  for (const [server, { leftThumbnails = [] }] of views) {
+    for (const content of leftThumbnails) yield `${server} still has a picture of ${content}`;
   }
 }
 

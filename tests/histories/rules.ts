@@ -16,7 +16,7 @@ import type { MirrorFindings } from "./mirrors/machines.ts";
 import type { Intent, Model, Version, Write } from "./model.ts";
 import { asset, type Content, foldersOf, isWithin, leafOf, mountedFolder, parentOf } from "./names.ts";
 import { isBeforeLink, isReaderOf, isWriterOf, type Person } from "./people.ts";
-import { wrongPictures, wrongPlaces } from "./photos.ts";
+import { wrongPlaces, wrongThumbnails } from "./photos.ts";
 import { wrongSentences } from "./printed_readers.ts";
 import { wrongDryRuns } from "./dry_runs.ts";
 import type { Finding, Setup } from "./script.ts";
@@ -168,8 +168,8 @@ export const rules = {
   /** A link ends with its file or folder, comes back with an undo, and shows no addresses (`links.ts`). */
   links: ({ wrongLinks }: Evidence) => wrongLinks,
 
-  /** A small picture shows its photo to those who may read that, and ends with it. */
-  pictures: wrongPictures,
+  /** A thumbnail shows its photo to those who may read that, and ends with it. */
+  thumbnails: wrongThumbnails,
 
   /** A link that leaves out places does so at every door. */
   places: wrongPlaces,

@@ -70,7 +70,7 @@ export const shortcuts: readonly Mutant[] = [
   },
   {
     name: "the small picture of a file is its start, which has its label",
-    file: "lib/files/photos/picture_maker.ts",
+    file: "lib/files/photos/thumbnail_maker.ts",
     find: "    const format = formatOf(",
     replace: "return await readRange(photo, { start: 0, end: 100 }); const format = formatOf(",
   },

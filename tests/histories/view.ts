@@ -48,8 +48,8 @@ export interface View {
    * them.
    */
   readonly leftovers: readonly Content[];
-  /** The purged contents whose bodies are gone, and whose small pictures are not. */
-  readonly leftPictures?: readonly Content[];
+  /** The purged contents whose bodies are gone, and whose thumbnails are not. */
+  readonly leftThumbnails?: readonly Content[];
   /** Whether the versions take nearly all the room that they may. */
   readonly isAtLimit?: boolean;
   /** The ID of the command that has written each file or tombstone, by its stamp. */
@@ -81,8 +81,8 @@ export async function look(
   const leftovers = purged.filter((content) =>
     server.store.hasBody(hashOf(content)) && all.every(({ sha256 }) => sha256 !== hashOf(content))
   );
-  const leftPictures = purged.filter((content) =>
-    !server.store.hasBody(hashOf(content)) && server.store.pictures?.get(hashOf(content), "tile")
+  const leftThumbnails = purged.filter((content) =>
+    !server.store.hasBody(hashOf(content)) && server.store.thumbnails?.get(hashOf(content), "tile")
   );
   const bodies = new Map<string, Promise<boolean>>();
   const stored = await Promise.all(
@@ -114,7 +114,7 @@ export async function look(
     stored,
     isAtLimit: server.store.versionBytes > 0.9 * server.store.versionBytesMax,
     leftovers,
-    leftPictures,
+    leftThumbnails,
     commands: new Map(
       listed.filter(({ name }) => !isInternalFile(name)).map((
         record,

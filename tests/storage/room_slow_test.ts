@@ -144,13 +144,13 @@ testInDirectory(
     visit(directory, async (store) => {
       await makeHistory(store);
       const [{ sha256 = "" } = {}] = store.versions({ name: "photo1", limit: 1 });
-      assert(store.pictures.put(sha256, { size: "screen", picture: randomBytes(200 * kB) }));
+      assert(store.thumbnails.put(sha256, { size: "screen", thumbnail: randomBytes(200 * kB) }));
       const part = store.createBody({ size: 2000 * kB });
       await part.write(randomBytes(800 * kB));
       part.isInterrupted = true;
       using _ = new SmallDisk(directory, { freeBytes: 0, isReported: true });
       await send(store, 900 * kB);
-      assertEquals([part.isClosed, store.pictures.get(sha256, "screen")], [true, undefined]);
+      assertEquals([part.isClosed, store.thumbnails.get(sha256, "screen")], [true, undefined]);
       assertEquals(keptIn(store), history);
     }),
 );

@@ -1,5 +1,5 @@
 /**
- * The colour profile of sRGB, to which small pictures are converted.
+ * The colour profile of sRGB, to which thumbnails are converted.
  *
  * Sources: ICC.1:2010 for the form; IEC 61966-2-1 for the numbers, adapted to the white point D50.
  */

@@ -10,7 +10,7 @@ import { icon } from "../controls/icon.ts";
 import { loadOnDemand } from "../load_on_demand.ts";
 import { lastPart } from "./names.ts";
 import type { Panel } from "../controls/panel.ts";
-import { contentQuery, type Source } from "../photos/pictures.ts";
+import { contentQuery, type Source } from "../photos/thumbnail_urls.ts";
 import { mayChange } from "../login/rights.ts";
 import type { Ring } from "../servers/ring.ts";
 import { fileRoute, readRoute } from "../route.ts";

@@ -8,7 +8,7 @@ import { fileUrl } from "../addresses.ts";
 import { versionUrl } from "../history/versions.ts";
 import { loadOnDemand } from "../load_on_demand.ts";
 import type { Gallery } from "../photos/gallery.ts";
-import { contentQuery, type Photo } from "../photos/pictures.ts";
+import { contentQuery, type Photo } from "../photos/thumbnail_urls.ts";
 import type { ViewerActions } from "../photos/viewer.ts";
 import { find, setAttributes } from "../shared/element.ts";
 import { readStored, store } from "../shared/stored.ts";

@@ -5,7 +5,7 @@ import { fileIcon } from "../controls/icon.ts";
 import { lastPart } from "./names.ts";
 import { decodeNote, noteBytesMax } from "./note_text.ts";
 import { replaceWhileBlank } from "../photos/film.ts";
-import { canShow, pictureUrl, type Source } from "../photos/pictures.ts";
+import { canShow, type Source, thumbnailUrl } from "../photos/thumbnail_urls.ts";
 
 /** The width of the viewport of a previewed page, in pixels. */
 const pageWidth = 1024;
@@ -20,7 +20,7 @@ export function showPreview(host: HTMLElement, file: Source): void {
   const { url, contentType = "" } = file;
   const name = lastPart(file.name);
   if (contentType.startsWith("image/")) {
-    const picture = element("img", { src: pictureUrl(file, "screen") ?? url, alt: name });
+    const picture = element("img", { src: thumbnailUrl(file, "screen") ?? url, alt: name });
     picture.onerror = () => {
       if (picture.src !== url && canShow(file)) picture.src = url;
       else picture.replaceWith(fileIcon(contentType));

@@ -102,7 +102,7 @@ export class HistoryView {
     return item;
   }
 
-  /** Small pictures of the first photos, as they were then. Each leads to its file. */
+  /** Thumbnails of the first photos, as they were then. Each leads to its file. */
   #picturesOf(deeds: readonly Deed[]): HTMLElement[] {
     const photos = new Map(
       deeds.flatMap(({ names = [], existedAt }) =>

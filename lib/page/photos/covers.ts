@@ -9,7 +9,7 @@ import type { Entry } from "../files/folder.ts";
 import { lastPart } from "../files/names.ts";
 import { readJson } from "../read_json.ts";
 import { element } from "../shared/element.ts";
-import { contentQuery } from "./pictures.ts";
+import { contentQuery } from "./thumbnail_urls.ts";
 import type { Thumbnails } from "./thumbnails.ts";
 
 /** How long to wait before a cover is asked for again, in milliseconds. */

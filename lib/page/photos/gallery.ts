@@ -1,4 +1,4 @@
-/** The part of the list that a folder of photos needs: the order of its tiles, their pictures, and the viewer. */
+/** The part of the list that a folder of photos needs: the order of its tiles, their thumbnails, and the viewer. */
 import { element, find, setAttributes } from "../shared/element.ts";
 import { readStored, store } from "../shared/stored.ts";
 import { isFilm, isFolder, isShot } from "../../albums/file_kind.ts";
@@ -7,7 +7,7 @@ import { describeAlbum } from "../../albums/album_text.ts";
 import { Covers } from "./covers.ts";
 import { arrange, type Arrangement, formatLength } from "../../albums/arrangement.ts";
 import { FolderDates } from "./folder_dates.ts";
-import type { Photo } from "./pictures.ts";
+import type { Photo } from "./thumbnail_urls.ts";
 import { Thumbnails } from "./thumbnails.ts";
 import { type ViewedPhoto, Viewer, type ViewerActions } from "./viewer.ts";
 
@@ -81,7 +81,7 @@ export class Gallery {
     return seconds === undefined ? "" : formatLength(seconds);
   }
 
-  /** The picture of a tile. Without a source it is not visible, and the icon is. */
+  /** The thumbnail of a tile. Without a source it is not visible, and the icon is. */
   thumbnailOf(entry: Entry): HTMLElement | undefined {
     if (isFolder(entry) && this.#list.folder.at === undefined) return this.#covers.of(entry);
     if (!isShot(entry)) return undefined;

@@ -4,7 +4,7 @@ import { home } from "../addresses.ts";
 import { call } from "../command.ts";
 import { linkLine } from "../controls/link_line.ts";
 import { lastPart } from "../files/names.ts";
-import type { Photo } from "./pictures.ts";
+import type { Photo } from "./thumbnail_urls.ts";
 
 /** @param plainUrl the address of the file for people who may read it anyway */
 export async function sendPhoto({ name, isPrivate }: Photo, plainUrl: string): Promise<void> {

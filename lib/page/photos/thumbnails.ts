@@ -4,7 +4,7 @@
  */
 import { home, ringUrl } from "../addresses.ts";
 import { element } from "../shared/element.ts";
-import { canShow, type Photo, pictureUrl } from "./pictures.ts";
+import { canShow, type Photo, thumbnailUrl } from "./thumbnail_urls.ts";
 import type { Drawing } from "./thumbnail_worker.ts";
 
 type Wanted = { key: string; photo: Photo; target: HTMLImageElement };
@@ -130,7 +130,7 @@ async function makeThumbnail(
     const frame = await readFrame(url, signal);
     return frame === undefined ? "" : await draw(frame);
   }
-  const small = pictureUrl(photo, "tile");
+  const small = thumbnailUrl(photo, "tile");
   // Not aborted: the server would finish the picture anyway, and fast scrolling would fill its queue.
   const answer = await load(small ?? url);
   if (answer.status === 200) return await dataUrlOf(await answer.blob());
@@ -163,8 +163,8 @@ async function readFrame(url: string, signal: AbortSignal): Promise<ImageBitmap 
       timer = setTimeout(resolve, filmMsMax);
     });
     signal.throwIfAborted();
-    const hasPicture = video.readyState >= video.HAVE_CURRENT_DATA && video.videoWidth > 0;
-    return hasPicture ? await createImageBitmap(video) : undefined;
+    const hasThumbnail = video.readyState >= video.HAVE_CURRENT_DATA && video.videoWidth > 0;
+    return hasThumbnail ? await createImageBitmap(video) : undefined;
   } finally {
     clearTimeout(timer);
     // Ends the download.

@@ -14,7 +14,7 @@ import { lastPart } from "../files/names.ts";
 import { formatClock, formatDay } from "../../albums/arrangement.ts";
 import { replaceWhileBlank } from "./film.ts";
 import { describePhoto } from "./photo_details.ts";
-import { canShow, type Photo, pictureUrl } from "./pictures.ts";
+import { canShow, type Photo, thumbnailUrl } from "./thumbnail_urls.ts";
 import { leaveIfEnded } from "../login/rights.ts";
 import { photoRoute, readRoute } from "../route.ts";
 import type { Thumbnails } from "./thumbnails.ts";
@@ -328,7 +328,7 @@ function load(image: HTMLImageElement, src: string): Promise<boolean> {
 }
 
 function sourceOf(file: Photo): string {
-  return pictureUrl(file, "screen") ?? file.url;
+  return thumbnailUrl(file, "screen") ?? file.url;
 }
 
 function message(text: string): HTMLParagraphElement {

@@ -13,7 +13,7 @@ import type { MemberId } from "../../ring/membership/member.ts";
 import { type Stamp, stampZero } from "../../ring/stamp.ts";
 import type { SavedRing, StoredRing, WriteOutcome } from "../../ring/step.ts";
 import { nextTurn } from "../../runtime/turn.ts";
-import type { PictureFiles } from "../bodies/picture_files.ts";
+import type { ThumbnailFiles } from "../bodies/thumbnail_files.ts";
 import { BytesReader } from "../body.ts";
 import { transactionsOf } from "../database/record_writer.ts";
 import { versionOf } from "../database/version_rows.ts";
@@ -55,7 +55,7 @@ import { type OpenDatabase, StoreParts } from "./store_parts.ts";
 export class DiskStore implements Store {
   readonly id: MemberId;
   readonly failed: Promise<StoreFailedError>;
-  readonly pictures: PictureFiles;
+  readonly thumbnails: ThumbnailFiles;
   readonly abandoned: AbandonedFiles;
   readonly compaction: Compaction;
   readonly dueSpace: DueSpace;
@@ -71,7 +71,7 @@ export class DiskStore implements Store {
     this.#opened = options.opened;
     this.id = parts.id;
     this.failed = parts.failed;
-    this.pictures = parts.pictures;
+    this.thumbnails = parts.thumbnails;
     this.abandoned = parts.abandoned;
     this.compaction = parts.compaction;
     this.dueSpace = new DueSpace(directory);

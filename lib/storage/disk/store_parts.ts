@@ -2,7 +2,7 @@
 import type { DatabaseSync } from "node:sqlite";
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
-import { PictureFiles } from "../bodies/picture_files.ts";
+import { ThumbnailFiles } from "../bodies/thumbnail_files.ts";
 import { BodyCleaner } from "../body.ts";
 import type { Salvage } from "../damage/salvage.ts";
 import { Scrubber } from "../damage/scrubber.ts";
@@ -71,7 +71,7 @@ interface PartsOptions extends OpenDatabase {
 export class StoreParts {
   readonly id: MemberId;
   readonly failed: Promise<StoreFailedError>;
-  readonly pictures: PictureFiles;
+  readonly thumbnails: ThumbnailFiles;
   readonly compaction: Compaction;
   readonly log: WriteAheadLog;
   readonly longLog: LongLog;
@@ -202,7 +202,7 @@ export class StoreParts {
       new StoreFailedError(`Cannot read the older versions: ${String(cause)}`, { cause })
     );
     this.failed = Promise.race([log.failed, this.longLog.failed, this.compaction.failed, unmeasured]);
-    this.pictures = new PictureFiles(`${directory}/pictures`, {
+    this.thumbnails = new ThumbnailFiles(`${directory}/pictures`, {
       hasBody: (sha256) => this.large.has(sha256),
       bytesLeft: () => this.space.bytesLeft,
     });
@@ -210,7 +210,7 @@ export class StoreParts {
       space: this.space,
       bodies,
       cleaner: this.cleaner,
-      pictures: this.pictures,
+      thumbnails: this.thumbnails,
       abandoned: this.abandoned,
       records: this.records,
       versions: this.versions,
@@ -266,7 +266,7 @@ export class StoreParts {
 
   #removeLargeBody(sha256: string): void {
     attempt("remove a body", () => {
-      this.pictures.remove(sha256);
+      this.thumbnails.remove(sha256);
       if (this.large.remove(sha256)) this.space.noteRemoval();
       else if (this.large.dependentsOf(sha256).length > 0) this.compaction.note(sha256);
     });

@@ -2,7 +2,7 @@
  * Room: decides what a store gives up when its disk is too full for a write. There is one order for all writes:
  *
  * 1. A write that cannot fit is refused, and nothing is dropped for it.
- * 2. Leftovers go first: the parts of interrupted uploads, bodies whose records have not come, and small pictures.
+ * 2. Leftovers go first: the parts of interrupted uploads, bodies whose records have not come, and thumbnails.
  *    Then abandoned files go (`abandoned_files.ts`), as many as the write needs.
  * 3. Versions go last, in the order of `version_choice.ts`. They go only for new content, and only if that is known to
  *    fit then. They go in steps, while the upload needs them: it may still be cancelled. An upload of unknown size
@@ -17,7 +17,7 @@ import type { BodyFiles } from "../differences/body_files.ts";
 import type { AbandonedFiles } from "./abandoned_files.ts";
 import type { DiskSpace } from "./disk_space.ts";
 import type { FileWriter } from "../bodies/file_writer.ts";
-import type { PictureFiles } from "../bodies/picture_files.ts";
+import type { ThumbnailFiles } from "../bodies/thumbnail_files.ts";
 import type { RecordTable } from "../database/record_table.ts";
 import type { NewBody } from "../store.ts";
 import type { RecordTotals } from "../store_rules.ts";
@@ -64,7 +64,7 @@ export interface RoomOptions {
   readonly space: DiskSpace;
   readonly bodies: BodyFiles;
   readonly cleaner: BodyCleaner;
-  readonly pictures: PictureFiles;
+  readonly thumbnails: ThumbnailFiles;
   readonly abandoned: AbandonedFiles;
   readonly records: RecordTable;
   readonly versions: VersionTable;
@@ -230,11 +230,11 @@ export class Room {
   }
 
   /**
-   * Measures the room before versions are dropped. Uploads that may never be finished, and small pictures, take none of
+   * Measures the room before versions are dropped. Uploads that may never be finished, and thumbnails, take none of
    * it. Yields between its steps; the store may change meanwhile.
    */
   *measureExactly(): Generator<void, StoreRoom> {
-    const { space, bodies, cleaner, pictures, records, versions } = this.#options;
+    const { space, bodies, cleaner, thumbnails, records, versions } = this.#options;
     // If `noteUnfinished` is called between two steps, the next measure counts again.
     const unfinished = this.#unfinished;
     const staged = unfinished.staged ??= yield* versions.staged.count();
@@ -242,7 +242,7 @@ export class Room {
     this.#disk.at = -Infinity;
     const room = this.measure();
     const arriving = sumOf([...bodies.writers].map(({ writtenBytes }) => writtenBytes));
-    const leftovers = pictures.bytes + this.#bytesOf(cleaner.awaitedFor(0)) + space.unusedBytes;
+    const leftovers = thumbnails.bytes + this.#bytesOf(cleaner.awaitedFor(0)) + space.unusedBytes;
     const freeBytes = room.freeBytes + staged + parts + arriving + leftovers;
     return { ...room, freeBytes, fileBytes: room.fileBytes - parts };
   }
@@ -253,20 +253,20 @@ export class Room {
   }
 
   get #leftoverBytes(): number {
-    const { space, bodies, cleaner, pictures, records } = this.#options;
+    const { space, bodies, cleaner, thumbnails, records } = this.#options;
     const parts = [...bodies.writers].filter(({ isInterrupted }) => isInterrupted);
     const unused = cleaner.awaitedFor(leftoverMs).filter((one) => !records.findByBody(one));
     return sumOf(parts.map(({ writtenBytes }) => writtenBytes)) + this.#bytesOf(unused) +
-      pictures.bytes + space.unusedBytes;
+      thumbnails.bytes + space.unusedBytes;
   }
 
   /** Returns whether there were any. */
   #dropLeftovers(): boolean {
-    const { space, bodies, cleaner, pictures } = this.#options;
+    const { space, bodies, cleaner, thumbnails } = this.#options;
     if (this.#leftoverBytes === 0) return false;
     for (const writer of [...bodies.writers]) if (writer.isInterrupted) writer.close();
     cleaner.expire(leftoverMs);
-    pictures.clear();
+    thumbnails.clear();
     space.shrinkDatabase();
     return true;
   }

@@ -1,4 +1,4 @@
-/** Small pictures, dates, archives, and links that leave out places, as a browser asks for them. */
+/** Thumbnails, dates, archives, and links that leave out places, as a browser asks for them. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
@@ -6,7 +6,7 @@ import { gzipSync } from "node:zlib";
 import { RingClient } from "../../../lib/client/client.ts";
 import { Archives, selectionBytesMax } from "../../../lib/files/photos/archives.ts";
 import { formatOf } from "../../../lib/files/photos/format.ts";
-import { PictureMaker, waitingMax } from "../../../lib/files/photos/picture_maker.ts";
+import { ThumbnailMaker, waitingMax } from "../../../lib/files/photos/thumbnail_maker.ts";
 import { decodeKey, encodeKey } from "../../../lib/protocol/internal_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { ip, Ring } from "../../server/ring.ts";
@@ -120,7 +120,7 @@ Deno.test("an archive of too many files is refused, and then counts no more", as
 });
 
 Deno.test("only so many pictures wait, and a server that stops refuses them", async () => {
-  const maker = new PictureMaker();
+  const maker = new ThumbnailMaker();
   const { promise: drawn, resolve } = Promise.withResolvers<Uint8Array>();
   const made = Array.from({ length: 1 + waitingMax }, () => maker.make("tile", () => drawn));
   await assertRejects(() => maker.make("tile", () => drawn), Error, "try again");

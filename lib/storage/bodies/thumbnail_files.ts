@@ -1,5 +1,5 @@
 /**
- * The small pictures of photos (`lib/files/photos/pictures.ts`): files in `pictures/`, named by the SHA-256 of their
+ * The thumbnails of photos (`lib/files/photos/thumbnails.ts`): files in `pictures/`, named by the SHA-256 of their
  * photo.
  *
  * They are a cache of this server. No record refers to them, and they are removed with the body of their photo. They
@@ -9,34 +9,34 @@ import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { ifFound, makeDirectory, namesIn } from "../system/data_directory.ts";
 import { ifRoom } from "../system/disk_error.ts";
-import { type PictureSize, pictureSizes, type PictureStore } from "../store.ts";
+import { type ThumbnailSize, thumbnailSizes, type ThumbnailStore } from "../store.ts";
 
-/** Pictures are stored only while the disk has this much room for files, in bytes. */
+/** Thumbnails are stored only while the disk has this much room for files, in bytes. */
 const roomBytesMin = 64 * 1024 * 1024;
 
-/** The store that the pictures belong to. */
-export interface PictureFilesOptions {
+/** The store that the thumbnails belong to. */
+export interface ThumbnailFilesOptions {
   /** Whether it has a large body. */
   readonly hasBody: (sha256: string) => boolean;
   readonly bytesLeft: () => number | undefined;
 }
 
 /** The files under `pictures/`. The directory exists only if there were any. */
-export class PictureFiles implements PictureStore {
+export class ThumbnailFiles implements ThumbnailStore {
   readonly #directory: string;
-  readonly #store: PictureFilesOptions;
+  readonly #store: ThumbnailFilesOptions;
   #mayHaveAny = false;
-  /** The bytes of all pictures, as a cache. */
+  /** The bytes of all thumbnails, as a cache. */
   #bytes: number | undefined;
 
-  /** Removes the pictures whose photos are gone: after a crash, or because an older release has removed them. */
-  constructor(directory: string, store: PictureFilesOptions) {
+  /** Removes the thumbnails whose photos are gone: after a crash, or because an older release has removed them. */
+  constructor(directory: string, store: ThumbnailFilesOptions) {
     this.#directory = directory;
     this.#store = store;
     this.#sweep(store.hasBody);
   }
 
-  /** How many bytes all pictures take. */
+  /** How many bytes all thumbnails take. */
   get bytes(): number {
     return this.#bytes ??= namesIn(this.#directory).reduce(
       (sum, name) => sum + sizeAt(`${this.#directory}/${name}`),
@@ -44,38 +44,38 @@ export class PictureFiles implements PictureStore {
     );
   }
 
-  get(sha256: string, size: PictureSize): Uint8Array | undefined {
+  get(sha256: string, size: ThumbnailSize): Uint8Array | undefined {
     const bytes = ifFound(() => Deno.readFileSync(this.#pathOf(sha256, size)));
     if (bytes === undefined) return undefined;
-    const picture = bytes.subarray(0, -4);
-    return checkOf(picture).equals(bytes.subarray(-4)) ? picture : undefined;
+    const thumbnail = bytes.subarray(0, -4);
+    return checkOf(thumbnail).equals(bytes.subarray(-4)) ? thumbnail : undefined;
   }
 
-  put(sha256: string, { size, picture }: { size: PictureSize; picture: Uint8Array }): boolean {
+  put(sha256: string, { size, thumbnail }: { size: ThumbnailSize; thumbnail: Uint8Array }): boolean {
     const { hasBody, bytesLeft } = this.#store;
     if (!hasBody(sha256) || (bytesLeft() ?? Infinity) < roomBytesMin) return false;
     this.#mayHaveAny = true;
     return ifRoom("store a small picture", () => {
       makeDirectory(this.#directory);
-      const bytes = Buffer.concat([picture, checkOf(picture)]);
+      const bytes = Buffer.concat([thumbnail, checkOf(thumbnail)]);
       this.#changing(this.#pathOf(sha256, size), (path) => Deno.writeFileSync(path, bytes));
       return true;
     }) ?? false;
   }
 
-  /** Removes the pictures of a photo. */
+  /** Removes the thumbnails of a photo. */
   remove(sha256: string): void {
-    for (const size of this.#mayHaveAny ? pictureSizes : []) {
+    for (const size of this.#mayHaveAny ? thumbnailSizes : []) {
       this.#changing(this.#pathOf(sha256, size), (path) => ifFound(() => Deno.removeSync(path)));
     }
   }
 
-  /** Removes all pictures, to make room for files. */
+  /** Removes all thumbnails, to make room for files. */
   clear(): void {
     if (this.#mayHaveAny) this.#sweep(() => false);
   }
 
-  /** Changes the file of a picture, and keeps the count of bytes right. */
+  /** Changes the file of a thumbnail, and keeps the count of bytes right. */
   #changing(path: string, change: (path: string) => void): void {
     const bytes = this.#bytes === undefined ? undefined : this.#bytes - sizeAt(path);
     this.#bytes = undefined;
@@ -93,7 +93,7 @@ export class PictureFiles implements PictureStore {
     }
   }
 
-  #pathOf(sha256: string, size: PictureSize): string {
+  #pathOf(sha256: string, size: ThumbnailSize): string {
     return `${this.#directory}/${sha256}.${size}`;
   }
 }
@@ -102,8 +102,8 @@ function sizeAt(path: string): number {
   return ifFound(() => Deno.statSync(path))?.size ?? 0;
 }
 
-function checkOf(picture: Uint8Array): Buffer {
+function checkOf(thumbnail: Uint8Array): Buffer {
   const check = Buffer.alloc(4);
-  check.writeUInt32BE(crc32(picture));
+  check.writeUInt32BE(crc32(thumbnail));
   return check;
 }

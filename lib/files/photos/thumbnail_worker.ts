@@ -1,5 +1,5 @@
 /**
- * The worker that draws small pictures, with ImageMagick in WebAssembly. It answers each {@linkcode Drawing} with the
+ * The worker that draws thumbnails, with ImageMagick in WebAssembly. It answers each {@linkcode Drawing} with the
  * picture, or with no bytes if it cannot read the photo.
  *
  * WebAssembly reaches neither files nor the network, so a fault in a decoder stays in this worker.
@@ -16,18 +16,18 @@ import {
   MagickReadSettings,
   ResourceLimits,
 } from "@imagemagick/magick-wasm";
-import type { PictureSize } from "../../storage/store.ts";
+import type { ThumbnailSize } from "../../storage/store.ts";
 import { shrinkCoarsely } from "./coarse_shrink.ts";
 import type { Format } from "./format.ts";
 import { withPreviewAsPhoto } from "./heic_preview.ts";
-import { builtFiles, findPackagedWasm } from "./picture_program.ts";
+import { builtFiles, findPackagedWasm } from "./thumbnail_program.ts";
 import { srgbProfile } from "./srgb_profile.ts";
 
 /** A request to the worker. */
 export interface Drawing {
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly format: Exclude<Format, "film" | "other">;
-  readonly size: PictureSize;
+  readonly size: ThumbnailSize;
   /** The most memory that ImageMagick may use, in bytes. */
   readonly bytesMax: number;
 }
@@ -68,15 +68,15 @@ addEventListener("message", async (event) => {
   const drawing: Drawing = (event as MessageEvent).data;
   memoryBytesMax = drawing.bytesMax;
   await (started ??= start());
-  let picture = new Uint8Array();
+  let thumbnail = new Uint8Array();
   try {
-    picture = drawFromPreview(drawing) ?? draw(drawing);
+    thumbnail = drawFromPreview(drawing) ?? draw(drawing);
   } catch {
     // A damaged photo and a lack of memory both throw, with errors of many types.
   }
   // Frees the photo now: the garbage collector would wait for many more.
   drawing.bytes.buffer.transfer(0);
-  (self as unknown as MessagePort).postMessage(picture, [picture.buffer]);
+  (self as unknown as MessagePort).postMessage(thumbnail, [thumbnail.buffer]);
 });
 
 async function start(): Promise<void> {
@@ -127,8 +127,8 @@ function draw({ bytes, format, size }: Drawing): Uint8Array<ArrayBuffer> {
       const quality = qualities[attempt];
       if (quality === undefined) shrink(image, 0.7 * Math.max(image.width, image.height));
       else image.quality = quality;
-      const picture = image.write(encoding, (data) => data.slice());
-      if (picture.length <= bytesMax) return picture;
+      const thumbnail = image.write(encoding, (data) => data.slice());
+      if (thumbnail.length <= bytesMax) return thumbnail;
     }
   });
 }
@@ -137,7 +137,7 @@ function draw({ bytes, format, size }: Drawing): Uint8Array<ArrayBuffer> {
  * A tile gets its last pixels from a better filter. A picture for a screen may be up to a quarter smaller, and then
  * needs none.
  */
-function coarseFactorFor({ width, height }: IMagickImage, size: PictureSize): number {
+function coarseFactorFor({ width, height }: IMagickImage, size: ThumbnailSize): number {
   const { edge } = shapes[size];
   if (size === "tile") return Math.floor(Math.min(width, height) / (1.5 * edge));
   const ratio = Math.max(width, height) / edge;
@@ -160,7 +160,7 @@ function shrink(image: IMagickImage, edge: number): void {
 }
 
 /**
- * Removes all but a short colour profile, which keeps the wide colours of phones. So a small picture never has the GPS
+ * Removes all but a short colour profile, which keeps the wide colours of phones. So a thumbnail never has the GPS
  * position of its photo. The colours of other profiles are converted.
  */
 function removeMetadata(image: IMagickImage): void {

@@ -1,4 +1,4 @@
-/** The addresses of the small pictures that the server makes of photos (`lib/files/photos/pictures.ts`). */
+/** The addresses of the thumbnails that the server makes of photos (`lib/files/photos/thumbnails.ts`). */
 import { home, ringUrl } from "../addresses.ts";
 import type { Entry } from "../files/folder.ts";
 
@@ -17,7 +17,7 @@ export interface Source {
 
 export type Photo = Source & Entry;
 
-/** The most bytes of a small picture. A photo that has no more is shown as it is. */
+/** The most bytes of a thumbnail. A photo that has no more is shown as it is. */
 const bytesMax = { tile: 29_000, screen: 490_000 };
 
 /** The types that all browsers show, and those that only Safari does. */
@@ -28,8 +28,8 @@ export function canShow({ contentType = "" }: Source): boolean {
   return commonType.test(contentType) || (appleType.test(contentType) && navigator.vendor.startsWith("Apple"));
 }
 
-/** The URL of a small picture; `undefined` if the file itself is better: it is small, or it moves. */
-export function pictureUrl(file: Source, size: "tile" | "screen"): string | undefined {
+/** The URL of a thumbnail; `undefined` if the file itself is better: it is small, or it moves. */
+export function thumbnailUrl(file: Source, size: "tile" | "screen"): string | undefined {
   const { name, contentType = "", size: bytes = Infinity, written } = file;
   const isSmall = bytes <= (contentType.includes("svg") ? bytesMax.screen : bytesMax[size]);
   const moves = contentType.startsWith("video/") || (size === "screen" && /gif/.test(contentType));
@@ -39,7 +39,8 @@ export function pictureUrl(file: Source, size: "tile" | "screen"): string | unde
 }
 
 /**
- * A parameter that names the content of a file. A browser keeps showing the picture that it has loaded for an address.
+ * A parameter that names the content of a file. A browser keeps showing the thumbnail that it has loaded for an
+ * address.
  */
 export function contentQuery({ sha256, etag = "" }: Pick<Source, "sha256" | "etag">): string {
   return `content=${encodeURIComponent(sha256?.slice(0, 16) ?? etag)}`;

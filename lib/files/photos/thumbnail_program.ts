@@ -1,5 +1,5 @@
 /**
- * The files of the worker that makes small pictures. A build has them beside its bundles
+ * The files of the worker that makes thumbnails. A build has them beside its bundles
  * (`lib/build/program_files.ts`).
  */
 import { bundleUrl } from "../../runtime/bundle_url.ts";

@@ -1,24 +1,24 @@
 /**
- * Makes small pictures, one at a time, in a worker (`picture_worker.ts`).
+ * Makes thumbnails, one at a time, in a worker (`thumbnail_worker.ts`).
  *
- * The worker starts for the first picture, and ends when it is idle, which frees all its memory. It gets only a part of
- * the memory that the server has left. A photo that needs more, or takes too long, gets no picture, and the next photo
- * gets a new worker. The worker also ends if the server itself needs the memory.
+ * The worker starts for the first thumbnail, and ends when it is idle, which frees all its memory. It gets only a part
+ * of the memory that the server has left. A photo that needs more, or takes too long, gets no thumbnail, and the next
+ * photo gets a new worker. The worker also ends if the server itself needs the memory.
  */
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
 import { fullBuildText, isGranted, isPlainBuild } from "../../runtime/permissions.ts";
 import { logger } from "../../runtime/log.ts";
-import type { BodyReader, PictureSize } from "../../storage/store.ts";
+import type { BodyReader, ThumbnailSize } from "../../storage/store.ts";
 import { StatusError } from "../problem.ts";
 import { animationBytes, formatOf, isAnimated, readRange } from "./format.ts";
-import { builtFiles } from "./picture_program.ts";
-import type { Drawing } from "./picture_worker.ts";
+import { builtFiles } from "./thumbnail_program.ts";
+import type { Drawing } from "./thumbnail_worker.ts";
 
-/** How many pictures may wait. */
+/** How many thumbnails may wait. */
 export const waitingMax = 256;
 
-/** How long one picture may take, and how long an idle worker stays, in milliseconds. */
+/** How long one thumbnail may take, and how long an idle worker stays, in milliseconds. */
 const drawMsMax = 60_000;
 const idleMs = 15_000;
 
@@ -50,24 +50,24 @@ interface Running {
   readonly watch: ReturnType<typeof setInterval>;
 }
 
-/** Makes the small pictures of one server. */
-export class PictureMaker {
-  /** Starts each picture that waits. */
+/** Makes the thumbnails of one server. */
+export class ThumbnailMaker {
+  /** Starts each thumbnail that waits. */
   readonly #waiting: (() => Promise<void>)[] = [];
   #working: Promise<void> | undefined;
   #running: Running | undefined;
-  /** Settles the picture that the worker is drawing. */
+  /** Settles the thumbnail that the worker is drawing. */
   #drawn: PromiseWithResolvers<Uint8Array> | undefined;
   #idle: ReturnType<typeof setTimeout> | undefined;
   #endedAt = -Infinity;
   #isClosed = false;
 
   /**
-   * Returns the picture of a photo; an empty one if none can be made.
+   * Returns the thumbnail of a photo; an empty one if none can be made.
    *
    * @throws {StatusError} If the server is too busy, or its build lacks the worker.
    */
-  make(size: PictureSize, withPhoto: WithPhoto): Promise<Uint8Array> {
+  make(size: ThumbnailSize, withPhoto: WithPhoto): Promise<Uint8Array> {
     if (isPlainBuild) return Promise.reject(new StatusError(501, fullBuildText("small pictures")));
     if (this.#waiting.length >= waitingMax) return Promise.reject(busy());
     return new Promise((resolve, reject) => {
@@ -82,7 +82,7 @@ export class PictureMaker {
     });
   }
 
-  /** Refuses all pictures that wait. Resolves when no photo is open any more. */
+  /** Refuses all thumbnails that wait. Resolves when no photo is open any more. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#drawn?.reject(busy());
@@ -97,7 +97,7 @@ export class PictureMaker {
     if (this.#running !== undefined) this.#idle = setTimeout(() => this.#endWorker(), idleMs);
   }
 
-  async #draw(photo: BodyReader, size: PictureSize): Promise<Uint8Array> {
+  async #draw(photo: BodyReader, size: ThumbnailSize): Promise<Uint8Array> {
     const start = await readRange(photo, { start: 0, end: animationBytes });
     const format = formatOf(start);
     if (format === undefined || format === "film" || format === "other") return none;
@@ -115,17 +115,17 @@ export class PictureMaker {
     const timer = setTimeout(() => this.#endWorker(), drawMsMax);
     this.#drawn = Promise.withResolvers();
     worker.postMessage(drawing, [bytes.buffer]);
-    const picture = await this.#drawn.promise.finally(() => clearTimeout(timer));
+    const thumbnail = await this.#drawn.promise.finally(() => clearTimeout(timer));
     // After a failure, the library may be in any state.
-    if (picture.length === 0) this.#endWorker();
-    return picture;
+    if (thumbnail.length === 0) this.#endWorker();
+    return thumbnail;
   }
 
   #startWorker(bytesMax: number): Running {
-    const url = builtFiles?.worker ?? new URL("picture_worker.ts", import.meta.url);
+    const url = builtFiles?.worker ?? new URL("thumbnail_worker.ts", import.meta.url);
     const worker = new Worker(url, { type: "module" });
     worker.onmessage = ({ data }: MessageEvent<Uint8Array>) => {
-      // A worker that has ended may have sent the picture of another photo.
+      // A worker that has ended may have sent the thumbnail of another photo.
       if (this.#running?.worker === worker) this.#drawn?.resolve(data);
     };
     worker.onerror = (event) => {
