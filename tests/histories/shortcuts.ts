@@ -64,7 +64,7 @@ export const shortcuts: readonly Mutant[] = [
   },
   {
     name: "older versions become differences during the next step",
-    file: "lib/storage/differences/compaction.ts",
+    file: "lib/storage/deltas/compaction.ts",
     find: "afterChangeMs = 2000",
     replace: "afterChangeMs = 25",
   },

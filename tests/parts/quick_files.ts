@@ -257,7 +257,7 @@ await loadPart({
   "tests/storage/bucket/store_connection_test.ts": () => import("../storage/bucket/store_connection_test.ts"),
   "tests/storage/data_trial_test.ts": () => import("../storage/data_trial_test.ts"),
   "tests/storage/database_pages_test.ts": () => import("../storage/database_pages_test.ts"),
-  "tests/storage/differences/body_files_test.ts": () => import("../storage/differences/body_files_test.ts"),
+  "tests/storage/deltas/body_files_test.ts": () => import("../storage/deltas/body_files_test.ts"),
   "tests/storage/dormant_tombstones_test.ts": () => import("../storage/dormant_tombstones_test.ts"),
   "tests/storage/due_space_test.ts": () => import("../storage/due_space_test.ts"),
   "tests/storage/expiry_clock_test.ts": () => import("../storage/expiry_clock_test.ts"),

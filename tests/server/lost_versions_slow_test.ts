@@ -5,7 +5,7 @@ import { randomBytes } from "node:crypto";
 import { RingClient } from "../../lib/client/client.ts";
 import { startServer } from "../../lib/server/server.ts";
 import type { Store } from "../../lib/storage/store.ts";
-import { whole } from "../storage/differences/large_versions.ts";
+import { whole } from "../storage/deltas/large_versions.ts";
 import { flipBit } from "../storage/sample.ts";
 import { needs } from "../support/permission.ts";
 import { ip, Ring, untilAlive } from "./ring.ts";

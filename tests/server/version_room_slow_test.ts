@@ -7,7 +7,7 @@ import { configureLog } from "../../lib/runtime/log.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import type { Store } from "../../lib/storage/store.ts";
-import { first, withInsertion } from "../storage/differences/large_versions.ts";
+import { first, withInsertion } from "../storage/deltas/large_versions.ts";
 import { bytesOf } from "../storage/sample.ts";
 import { eventually } from "../support/eventually.ts";
 import { needs } from "../support/permission.ts";

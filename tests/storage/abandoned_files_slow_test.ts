@@ -7,7 +7,7 @@ import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { claimedMs, StagingNeeds } from "../../lib/storage/space/staging_needs.ts";
 import { StoreFullError } from "../../lib/storage/store.ts";
 import { changeOf } from "./change_suite.ts";
-import { nextStamp, put, remove } from "./differences/large_versions.ts";
+import { nextStamp, put, remove } from "./deltas/large_versions.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
 import { inline, stampAt, upload } from "./sample.ts";
 import { SmallDisk } from "./small_disk.ts";

@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { blockBytes } from "../../lib/storage/bodies/block_checksums.ts";
 import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { BodyDamagedError, type BodyRange } from "../../lib/storage/store.ts";
-import { put, remove, whole } from "./differences/large_versions.ts";
+import { put, remove, whole } from "./deltas/large_versions.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
 import { flipBit, readAll, sha256Of } from "./sample.ts";
 

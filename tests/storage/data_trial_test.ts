@@ -2,7 +2,7 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { DatabaseSync } from "node:sqlite";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { tryData } from "../../lib/storage/disk/data_trial.ts";
-import { differencesFormat, formatVersion } from "../../lib/storage/database/schema.ts";
+import { deltasFormat, formatVersion } from "../../lib/storage/database/schema.ts";
 import { StoreOpenError } from "../../lib/storage/store.ts";
 import { contentsOf, inline } from "./sample.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
@@ -29,11 +29,11 @@ testInDirectory("tryData() refuses newer data, and an empty directory", async (d
   assertThrows(() => tryData(directory), StoreOpenError, "There are no data of a ring server");
   await visit(directory, () => {});
   const database = new DatabaseSync(`${directory}/ring.db`);
-  database.exec(`CREATE TABLE later (a); PRAGMA user_version = ${differencesFormat + 1}`);
+  database.exec(`CREATE TABLE later (a); PRAGMA user_version = ${deltasFormat + 1}`);
   database.close();
   assertThrows(
     () => tryData(directory),
     StoreOpenError,
-    `another version of ring wrote it (format ${differencesFormat + 1})`,
+    `another version of ring wrote it (format ${deltasFormat + 1})`,
   );
 });

@@ -3,7 +3,7 @@ import { DatabaseSync } from "node:sqlite";
 import { createHash } from "node:crypto";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { bodyQuery, scanQuery, sortKeysQuery, tombstonesQuery } from "../../lib/storage/database/record_table.ts";
-import { differencesFormat } from "../../lib/storage/database/schema.ts";
+import { deltasFormat } from "../../lib/storage/database/schema.ts";
 import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { reserveBytes } from "../../lib/storage/space/disk_space.ts";
@@ -90,9 +90,9 @@ testInDirectory("openDiskStore() refuses a directory that is in use", async (dir
 testInDirectory("openDiskStore() refuses the format of another version", async (directory) => {
   await visit(directory, () => {});
   const database = new DatabaseSync(`${directory}/ring.db`);
-  database.exec(`CREATE TABLE later (a); PRAGMA user_version = ${differencesFormat + 1}`);
+  database.exec(`CREATE TABLE later (a); PRAGMA user_version = ${deltasFormat + 1}`);
   database.close();
-  const message = `another version of ring wrote it (format ${differencesFormat + 1})`;
+  const message = `another version of ring wrote it (format ${deltasFormat + 1})`;
   assertThrows(() => openDiskStore(directory), StoreOpenError, message);
   // The directory was unlocked.
   assertThrows(() => openDiskStore(directory), StoreOpenError, message);

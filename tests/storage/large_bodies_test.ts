@@ -4,7 +4,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import { flushBytes, Flusher } from "../../lib/storage/bodies/file_writer.ts";
 import { gatheringMax } from "../../lib/storage/bodies/large_bodies.ts";
 import { chunkBytesMax, sha256Of } from "../../lib/storage/body.ts";
-import { BodyFiles, readBytesMax } from "../../lib/storage/differences/body_files.ts";
+import { BodyFiles, readBytesMax } from "../../lib/storage/deltas/body_files.ts";
 import { replaceMethod } from "../server/double.ts";
 import { needs } from "../support/permission.ts";
 import { testInDirectory } from "./in_directory.ts";

@@ -10,7 +10,7 @@ import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { type NewBody, StoreFullError } from "../../lib/storage/store.ts";
 import { replaceMethod } from "../server/double.ts";
-import { nextStamp, put, remove } from "./differences/large_versions.ts";
+import { nextStamp, put, remove } from "./deltas/large_versions.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
 import { inline, recordOf, stampAt } from "./sample.ts";
 import { SmallDisk } from "./small_disk.ts";

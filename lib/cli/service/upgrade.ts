@@ -24,7 +24,7 @@ import { isInUse, readLock } from "../../storage/system/data_directory.ts";
 import {
   copyDatabase,
   expandData,
-  hasDifferences,
+  hasDeltas,
   PrivateFolder,
   restoreDatabase,
   tryData,
@@ -251,7 +251,7 @@ function examine(staged: string, { file, folder }: { readonly file: string; read
   if (answer?.code !== 0) {
     const reason = answer?.stderr.trimEnd().split("\n").at(-1)?.replace(/^ring: /, "") ||
       "it ended without an error message";
-    const advice = hasDifferences(folder)
+    const advice = hasDeltas(folder)
       ? ". If it is an older program, stop the server, type ring upgrade --expand, and try again"
       : "";
     throw new LocalError(`${name} does not open the data of this server: ${reason}${advice}`);

@@ -3,7 +3,7 @@
  * `checksums/<first 2 digits>/<SHA-256 of the body>`.
  *
  * With them a read can check any range before it sends a byte, in a small part of the time that SHA-256 takes. They
- * describe the content, so they stay when a body becomes a difference.
+ * describe the content, so they stay when a body becomes a delta.
  *
  * The files are not synced. Each is a row of pages, and each page ends with a CRC of its own. If a file is missing or
  * damaged, as after a crash or an upgrade, the scrub checks the SHA-256 of the body and writes the file again.

@@ -1,4 +1,4 @@
-/** Reads a large body, whole or joined from a difference, and checks its bytes before it returns them. */
+/** Reads a large body, whole or joined from a delta, and checks its bytes before it returns them. */
 import { createHash } from "node:crypto";
 import { blockBytes, type Checksums } from "./block_checksums.ts";
 import { chunkBytesMax, rangeWithin, type SpareChunks } from "../body.ts";

@@ -203,7 +203,7 @@ function withDirectory(directory: string, open: () => Deno.FsFile): Deno.FsFile 
   return ifFound(open) ?? (makeDirectory(directory), open());
 }
 
-/** An open file of a body, or of a difference. It can be read to the end even if it is removed meanwhile. */
+/** An open file of a body, or of a delta. It can be read to the end even if it is removed meanwhile. */
 export class OpenFile implements UncheckedBody {
   readonly size: number;
   readonly #file: Deno.FsFile;

@@ -26,7 +26,7 @@ import { decodeCompleteness, openDatabase, ServerTable } from "../database/schem
 import { versionOf } from "../database/version_rows.ts";
 import { type Changes, VersionTable } from "../database/version_table.ts";
 import { Transactions } from "../database/write_ahead_log.ts";
-import { BodyFiles } from "../differences/body_files.ts";
+import { BodyFiles } from "../deltas/body_files.ts";
 import { ifFound, makeDirectory, syncDirectory } from "../system/data_directory.ts";
 import { higherStamp, RecordTotals } from "../store_rules.ts";
 import { DatabasePages, type Value } from "./database_pages.ts";

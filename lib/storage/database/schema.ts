@@ -22,8 +22,8 @@ import { Transactions } from "./write_ahead_log.ts";
 /** The version of `schema`. Every change of `schema` raises it. */
 export const formatVersion = 7;
 
-/** The format of a store while some of its bodies are differences ({@linkcode FormatMark}). */
-export const differencesFormat = 8;
+/** The format of a store while some of its bodies are deltas ({@linkcode FormatMark}). */
+export const deltasFormat = 8;
 
 /** The older formats that were released. */
 const oldFormatVersions = [4, 6];
@@ -170,7 +170,7 @@ export function openDatabase(path: string, { pagesMax, isNew = true }: DatabaseO
   if (pagesMax !== undefined) database.exec(`PRAGMA max_page_count = ${pagesMax}`);
 
   const version = pragmaInteger(database, "user_version");
-  const isCurrent = version === formatVersion || version === differencesFormat;
+  const isCurrent = version === formatVersion || version === deltasFormat;
   if (!isCurrent && hasTables(database)) {
     // The tables are those of the current format, so the wrong number means that the header is damaged.
     throw new StoreDamagedError(`The database "${path}" is damaged: its format cannot be ${version}`);
@@ -285,9 +285,9 @@ function pragmaInteger(database: DatabaseSync, pragma: string): number {
 }
 
 /**
- * Marks a store whose bodies include differences (`differences/body_files.ts`). A program that knows none would remove
- * these versions as lost, so it has to refuse the data. The mark is the number of the format and an empty table: with
- * only another number, that program would take the database for damaged.
+ * Marks a store whose bodies include deltas (`lib/storage/deltas/body_files.ts`). A program that knows none would
+ * remove these versions as lost, so it has to refuse the data. The mark is the number of the format and an empty table:
+ * with only another number, that program would take the database for damaged.
  */
 export class FormatMark {
   readonly #database: DatabaseSync;
@@ -299,13 +299,13 @@ export class FormatMark {
   }
 
   /** Sets or removes the mark, durably. */
-  set({ hasDifferences }: { readonly hasDifferences: boolean }): void {
+  set({ hasDeltas }: { readonly hasDeltas: boolean }): void {
     const database = this.#database;
-    const version = hasDifferences ? differencesFormat : formatVersion;
+    const version = hasDeltas ? deltasFormat : formatVersion;
     if (pragmaInteger(database, "user_version") === version) return;
     this.#transactions.run(() => {
       database.prepare("DROP TABLE IF EXISTS has_differences").run();
-      if (hasDifferences) database.prepare("CREATE TABLE has_differences (none ANY) STRICT").run();
+      if (hasDeltas) database.prepare("CREATE TABLE has_differences (none ANY) STRICT").run();
       database.prepare(`PRAGMA user_version = ${version}`).run();
     });
   }

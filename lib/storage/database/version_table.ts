@@ -8,7 +8,7 @@
 import type { DatabaseSync } from "node:sqlite";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { BodyFiles } from "../differences/body_files.ts";
+import type { BodyFiles } from "../deltas/body_files.ts";
 import { StagingNeeds } from "../space/staging_needs.ts";
 import type { EndedVersion } from "../store.ts";
 import { keptBody, type RecordChange, type RecordTotals } from "../store_rules.ts";
@@ -202,7 +202,7 @@ export class VersionTable implements KeptVersions {
     if (old.length === limit || isLogLong) this.#trimmedAt = 0;
   }
 
-  /** The bytes that all versions take. A difference counts with the size of its file. */
+  /** The bytes that all versions take. A delta counts with the size of its file. */
   bytesOf({ versionBytes }: RecordTotals): number {
     return Math.max(0, versionBytes - (this.#bodies?.savedBytes ?? 0));
   }
@@ -363,12 +363,12 @@ export class VersionTable implements KeptVersions {
       this.#dropStaged(record, changes);
       return false;
     }
-    if (this.#mayBecomeDifference(record, next)) this.#bodies?.uncompacted.set(record.sha256, record.size);
+    if (this.#mayBecomeDelta(record, next)) this.#bodies?.uncompacted.set(record.sha256, record.size);
     return true;
   }
 
   /** Whether a new version is large and whole, and may have a newer one that compaction can use as its base. */
-  #mayBecomeDifference({ size, sha256 }: FileRecord, next: FileRecord | undefined): boolean {
+  #mayBecomeDelta({ size, sha256 }: FileRecord, next: FileRecord | undefined): boolean {
     if (this.#bodies === undefined || this.#bodies.baseOf(sha256) !== undefined) return false;
     return Math.min(size, next?.size ?? size) >= piecedBytesMin && next?.sha256 !== sha256;
   }

@@ -67,13 +67,13 @@ export function tryData(directory: string): DataTrial {
   }
 }
 
-/** Whether some older versions in `directory` are differences, which older programs cannot read. */
-export function hasDifferences(directory: string): boolean {
+/** Whether some older versions in `directory` are deltas, which older programs cannot read. */
+export function hasDeltas(directory: string): boolean {
   return ifFound(() => [...Deno.readDirSync(`${directory}/bodies/differences`)].length > 0) ?? false;
 }
 
 /**
- * Stores all older versions of a stopped server whole, so that a program without differences can use its data. Returns
+ * Stores all older versions of a stopped server whole, so that a program without deltas can use its data. Returns
  * the format that they have then.
  *
  * @throws {StoreOpenError} if the data cannot be opened, or the disk has no room.

@@ -17,7 +17,7 @@ import type { ThumbnailFiles } from "../bodies/thumbnail_files.ts";
 import { BytesReader } from "../body.ts";
 import { transactionsOf } from "../database/record_writer.ts";
 import { versionOf } from "../database/version_rows.ts";
-import type { Compaction } from "../differences/compaction.ts";
+import type { Compaction } from "../deltas/compaction.ts";
 import { PendingRecords } from "../pending_records.ts";
 import type { AbandonedFiles } from "../space/abandoned_files.ts";
 import { loggedBytesMax } from "../space/batch_writer.ts";

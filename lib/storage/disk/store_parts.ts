@@ -13,8 +13,8 @@ import { type DatabaseOptions, FormatMark, ServerTable } from "../database/schem
 import { VersionDropper } from "../database/version_dropper.ts";
 import { VersionTable } from "../database/version_table.ts";
 import { Transactions, WriteAheadLog } from "../database/write_ahead_log.ts";
-import { BodyFiles } from "../differences/body_files.ts";
-import { Compaction } from "../differences/compaction.ts";
+import { BodyFiles } from "../deltas/body_files.ts";
+import { Compaction } from "../deltas/compaction.ts";
 import { ConvertedRecords, hasOldTables } from "../older_releases/format_4.ts";
 import { AbandonedFiles } from "../space/abandoned_files.ts";
 import { BatchWriter } from "../space/batch_writer.ts";

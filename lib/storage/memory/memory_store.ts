@@ -328,7 +328,7 @@ export class MemoryStore implements Store {
     return Promise.resolve(names.length + versions.length === 0 ? [] : [{ sha256, names, versions }]);
   }
 
-  /** No body is a difference here. */
+  /** No body is a delta here. */
   mayRecover(): boolean {
     return false;
   }

@@ -13,7 +13,7 @@
  */
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import type { BodyCleaner } from "../body.ts";
-import type { BodyFiles } from "../differences/body_files.ts";
+import type { BodyFiles } from "../deltas/body_files.ts";
 import type { AbandonedFiles } from "./abandoned_files.ts";
 import type { DiskSpace } from "./disk_space.ts";
 import type { FileWriter } from "../bodies/file_writer.ts";

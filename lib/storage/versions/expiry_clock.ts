@@ -35,7 +35,7 @@ export class ExpiryClock {
   readonly #evenMs: number;
   readonly #keepMs: number;
   readonly #file: JumpFile | undefined;
-  /** The difference between the two clocks. */
+  /** The delta between the two clocks. */
   #offset: number;
   /** When the clock began to run evenly, by the monotonic clock. */
   #evenSince: number;

@@ -57,7 +57,7 @@ const spareBytes = 16 * 1024 * 1024;
 export interface BodyUse {
   readonly user: "file" | "upload" | "versions";
   readonly versions: number;
-  /** The bytes that it takes: fewer than its size if it is a difference. */
+  /** The bytes that it takes: fewer than its size if it is a delta. */
   readonly bytes: number;
 }
 
@@ -78,7 +78,7 @@ export interface KeptVersions {
   useOf(version: FileRecord): BodyUse;
   /** Whether a body is about to be restored. */
   isHeld(sha256: string): boolean;
-  /** The bodies that are differences from this one. */
+  /** The bodies that are deltas from this one. */
   dependentsOf(sha256: string): readonly string[];
 }
 
@@ -387,7 +387,7 @@ export function chooseVersions(bytes: number, { census, kept, upTo }: Choice): r
   const candidates = groupsUpTo(upTo).flatMap((group) => census[group].first);
   const chosen = new Set<Droppable>();
   const bodies = new Set<string>();
-  /** Differences whose bases are chosen. A base stays on the disk as long as one of its differences does. */
+  /** Deltas whose bases are chosen. A base stays on the disk as long as one of its deltas does. */
   const needed = new Set<string>();
   let surplus = -bytes;
   for (const one of candidates) {

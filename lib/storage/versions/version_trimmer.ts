@@ -40,7 +40,7 @@ export interface VersionTrimmerOptions {
   readonly dropAbandoned?: () => boolean;
   /** Gives some of the freed room back to the disk. Returns whether there is more. */
   readonly shrink?: () => boolean;
-  /** The bodies of new versions that may become differences in a moment. */
+  /** The bodies of new versions that may become deltas in a moment. */
   readonly unsized?: ReadonlyMap<string, unknown>;
 }
 

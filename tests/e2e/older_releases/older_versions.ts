@@ -8,7 +8,7 @@
 import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
-import { bodyFilesIn, formatIn } from "../../storage/differences/large_versions.ts";
+import { bodyFilesIn, formatIn } from "../../storage/deltas/large_versions.ts";
 import { eventually } from "../../support/eventually.ts";
 import type { Machine } from "../ring_process.ts";
 import { putOverWeb, webUrl } from "../web_front.ts";
@@ -62,10 +62,10 @@ export function olderVersions(): ReadonlyMap<string, readonly Buffer[]> {
 export const deletedName = "deleted.bin";
 
 /** How many of the bodies are differences. */
-export const differenceCount = 5;
+export const deltaCount = 5;
 
 /** The number of differences in a data folder. */
-export function countDifferences(data: string): number {
+export function countDeltas(data: string): number {
   return bodyFilesIn(data).filter((path) => path.startsWith("differences/")).length;
 }
 
@@ -78,7 +78,7 @@ export async function makeOlderVersions(machine: Machine, program: readonly stri
   }
   await (await fetch(webUrl(server, deletedName), { method: "DELETE" })).body?.cancel();
   const bodyCount = 9;
-  await eventually(() => countDifferences(data) === differenceCount && bodyFilesIn(data).length === bodyCount, {
+  await eventually(() => countDeltas(data) === deltaCount && bodyFilesIn(data).length === bodyCount, {
     what: "the differences",
   });
   await server.stop("SIGKILL");

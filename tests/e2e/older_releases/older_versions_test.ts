@@ -7,11 +7,11 @@ import { eventually } from "../../support/eventually.ts";
 import { type Machine, type ServerProcess, waitForRing } from "../ring_process.ts";
 import { sha256 } from "../sample.ts";
 import { webUrl } from "../web_front.ts";
-import { countDifferences, differenceCount, olderVersions } from "./older_versions.ts";
+import { countDeltas, deltaCount, olderVersions } from "./older_versions.ts";
 import { programAt, type Release, testReleases, unpack } from "./release.ts";
 
 /** The first release that stores differences, and those since 1.0.0. */
-const withDifferences = { only: ["a824f753", "c5a9f00d", "95fd062a", "bf8c8f81"] } as const;
+const withDeltas = { only: ["a824f753", "c5a9f00d", "95fd062a", "bf8c8f81"] } as const;
 
 const expected = olderVersions();
 
@@ -25,9 +25,9 @@ testReleases(
     assertEquals(verified.code, 0, verified.stdout + verified.stderr);
     await server.stop("SIGKILL");
     await assertWhole(await start("older/data"));
-    assertEquals(countDifferences(machine.path("older/data")), differenceCount);
+    assertEquals(countDeltas(machine.path("older/data")), deltaCount);
   },
-  withDifferences,
+  withDeltas,
 );
 
 testReleases("a new server gets every version of a release", async (machine, { release }) => {
@@ -42,12 +42,12 @@ testReleases("a new server gets every version of a release", async (machine, { r
   await old.stop("SIGKILL");
   await waitForRing([added]);
   await assertWhole(added);
-}, withDifferences);
+}, withDeltas);
 
 /** Unpacks the data. Returns a function that starts today's server, at a time when the versions have not ended. */
 async function unpackOlder(machine: Machine, release: Release) {
   await unpack("older", { directory: machine.directory, release });
-  assertEquals(countDifferences(machine.path("older/data")), differenceCount);
+  assertEquals(countDeltas(machine.path("older/data")), deltaCount);
   const made = Number(await Deno.readTextFile(machine.path("older/made")));
   const program = await programAt(machine, made + 60_000);
   return (data: string, ...flags: readonly string[]) => machine.startServer(["--data", data, ...flags], { program });

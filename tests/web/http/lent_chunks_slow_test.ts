@@ -4,7 +4,7 @@ import { hash, randomBytes } from "node:crypto";
 import type { DiskStore } from "../../../lib/storage/disk/disk_store.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import type { Handler } from "../../../lib/web/http/reply.ts";
-import { put } from "../../storage/differences/large_versions.ts";
+import { put } from "../../storage/deltas/large_versions.ts";
 import { needsOpenssl } from "../../support/certificate_authority.ts";
 import { TempDirectory } from "../../support/temp_directory.ts";
 import { encodeRequest } from "../exchange.ts";

@@ -13,7 +13,7 @@ import { SmallDisk } from "../small_disk.ts";
 import {
   assertReadable,
   bodyFilesIn,
-  difference,
+  delta,
   first,
   formatIn,
   hashesIn,
@@ -26,7 +26,7 @@ import {
   withInsertion,
 } from "./large_versions.ts";
 
-const chain = [difference(first), difference(second), whole(third)];
+const chain = [delta(first), delta(second), whole(third)];
 
 async function assertCompacted(store: DiskStore, directory: string, files: string[]) {
   await store.compaction.finish();
@@ -81,7 +81,7 @@ testInDirectory(
       await put(store, "a", second);
       await assertCompacted(store, directory, [other, first, second].map(whole));
       await remove(store, "copy");
-      await assertCompacted(store, directory, [whole(other), difference(first), whole(second)]);
+      await assertCompacted(store, directory, [whole(other), delta(first), whole(second)]);
     }),
 );
 
@@ -91,7 +91,7 @@ testInDirectory("a restored version becomes whole, also while it is read", async
     assert(reading);
     const { value: start } = await reading.next();
     await put(store, "a", first);
-    await assertCompacted(store, directory, [whole(first), difference(second), difference(third)]);
+    await assertCompacted(store, directory, [whole(first), delta(second), delta(third)]);
     const rest = await Array.fromAsync({ [Symbol.asyncIterator]: () => reading });
     assert(Buffer.concat([start, ...rest]).equals(first));
   });
@@ -127,7 +127,7 @@ testInDirectory("differences take no room from other versions, and the oldest ar
     await put(store, "a", Buffer.concat([unrelated(), first.subarray(0, 1_500_000)]));
     await store.compaction.finish();
     assert(store.versionBytes <= store.versionBytesMax);
-    // Its differences get another base, or become whole.
+    // Its deltas get another base, or become whole.
     await store.compaction.finish();
     assertEquals(bodyFilesIn(directory).length, hashesIn(store).size);
     await assertReadable(store);
@@ -152,7 +152,7 @@ testInDirectory(
   (directory) =>
     visitChain(directory, async (store) => {
       const [oldest, damaged] = [sha256Of(first), sha256Of(second)];
-      damage(`${directory}/bodies/${difference(second)}`);
+      damage(`${directory}/bodies/${delta(second)}`);
       const range = { start: 1, end: first.length - 1 };
       await assertRejects(() => Array.fromAsync(store.openBody(oldest)?.chunks(range) ?? []), BodyDamagedError);
       assertEquals((await store.checkBody(oldest)).map(({ sha256 }) => sha256), [damaged, oldest]);

@@ -1,16 +1,16 @@
-/** Reads a body that is stored as a difference, by joining its gaps with the ranges of its bases. */
+/** Reads a body that is stored as a delta, by joining its gaps with the ranges of its bases. */
 import { BodyUnavailableError, type UncheckedBody } from "../bodies/checked_reader.ts";
 import { ifFound } from "../system/data_directory.ts";
 import { isTooManyOpenFiles } from "../system/disk_error.ts";
 import { OpenFile } from "../bodies/large_bodies.ts";
 import { BodyDamagedError } from "../store.ts";
-import { readTable, type Segment, segmentsOf } from "./difference_file.ts";
+import { readTable, type Segment, segmentsOf } from "./delta_file.ts";
 
-/** The most differences between a body and a whole one: more than one file has versions. */
+/** The most deltas between a body and a whole one: more than one file has versions. */
 export const chainMax = 128;
 
-/** The file of a difference. If it is replaced, so is this object. */
-export interface Difference {
+/** The file of a delta. If it is replaced, so is this object. */
+export interface Delta {
   readonly path: string;
   /** The size of the body. */
   readonly size: number;
@@ -20,13 +20,13 @@ export interface Difference {
 
 /** How the bodies of a store are stored at the moment. */
 export interface StoredBodies {
-  readonly differenceOf: (sha256: string) => Difference | undefined;
+  readonly deltaOf: (sha256: string) => Delta | undefined;
   readonly openWhole: (sha256: string) => OpenFile | undefined;
 }
 
-/** Bytes of a body that follow each other in one file: that of a difference, or the whole body with a hash. */
+/** Bytes of a body that follow each other in one file: that of a delta, or the whole body with a hash. */
 interface Extent {
-  readonly source: Difference | string;
+  readonly source: Delta | string;
   readonly position: number;
   readonly length: number;
 }
@@ -39,7 +39,7 @@ export class JoinedBody implements UncheckedBody {
   readonly size: number;
   readonly #sha256: string;
   readonly #bodies: StoredBodies;
-  readonly #segments = new WeakMap<Difference, readonly Segment[]>();
+  readonly #segments = new WeakMap<Delta, readonly Segment[]>();
   #last: { readonly source: Extent["source"]; readonly file: OpenFile } | undefined;
   #isOpen = true;
 
@@ -73,13 +73,13 @@ export class JoinedBody implements UncheckedBody {
   #find(position: number, length: number): Extent {
     let sha256 = this.#sha256;
     for (let depth = 0; depth <= chainMax && this.#isOpen; depth++) {
-      const difference = this.#bodies.differenceOf(sha256);
-      if (difference === undefined) return { source: sha256, position, length };
-      const segment = this.#segmentAt(difference, position);
+      const delta = this.#bodies.deltaOf(sha256);
+      if (delta === undefined) return { source: sha256, position, length };
+      const segment = this.#segmentAt(delta, position);
       length = Math.min(length, segment.at + segment.length - position);
       position += segment.from - segment.at;
-      if (!segment.isInBase) return { source: difference, position, length };
-      sha256 = difference.base;
+      if (!segment.isInBase) return { source: delta, position, length };
+      sha256 = delta.base;
     }
     throw removed();
   }
@@ -94,9 +94,9 @@ export class JoinedBody implements UncheckedBody {
     return file;
   }
 
-  #segmentAt(difference: Difference, position: number): Segment {
-    const segments = this.#segments.get(difference) ?? segmentsOf(readTable(difference.path));
-    this.#segments.set(difference, segments);
+  #segmentAt(delta: Delta, position: number): Segment {
+    const segments = this.#segments.get(delta) ?? segmentsOf(readTable(delta.path));
+    this.#segments.set(delta, segments);
     for (let [low, high] = [0, segments.length]; low < high;) {
       const middle = (low + high) >> 1;
       const segment = segments[middle];

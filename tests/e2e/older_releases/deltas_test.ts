@@ -1,7 +1,7 @@
 /** Older versions that keep only what differs, together with a released program. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { hasDifferences } from "../../../lib/storage/disk/data_trial.ts";
-import { bodyFilesIn, first, second, whole } from "../../storage/differences/large_versions.ts";
+import { hasDeltas } from "../../../lib/storage/disk/data_trial.ts";
+import { bodyFilesIn, first, second, whole } from "../../storage/deltas/large_versions.ts";
 import { eventually } from "../../support/eventually.ts";
 import { sha256 } from "../sample.ts";
 import { putOverWeb } from "../web_front.ts";
@@ -14,7 +14,7 @@ testReleases(
     const expand = () => machine.run(["upgrade", "--expand", "--data", data]);
     const server = await machine.startServer([]);
     for (const body of [first, second]) await putOverWeb(server, "a", new Uint8Array(body));
-    await eventually(() => hasDifferences(data) && !bodyFilesIn(data).includes(whole(first)));
+    await eventually(() => hasDeltas(data) && !bodyFilesIn(data).includes(whole(first)));
     const joined = await machine.startServer(["--port", "4044", "--prev-port", "4043"], { program });
     await eventually(() => bodyFilesIn(machine.path("ring-data/4044")).includes(whole(first)));
     assertStringIncludes((await expand()).stderr, "Stop the server");

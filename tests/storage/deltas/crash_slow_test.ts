@@ -100,11 +100,11 @@ testInDirectory("a crash at each write of the compaction loses nothing", async (
     await put(store, "a", first, second, third);
     using crashes = new Crashes(data);
     const acts = [
-      // Whole bodies become differences.
+      // Whole bodies become deltas.
       () => {},
-      // A base is purged, so that a difference gets another one.
+      // A base is purged, so that a delta gets another one.
       () => remove(store, "a", { purges: true }),
-      // A difference is restored, and becomes the base of its old base.
+      // A delta is restored, and becomes the base of its old base.
       () => put(store, "b", first),
     ];
     for (const act of acts) {
@@ -116,11 +116,11 @@ testInDirectory("a crash at each write of the compaction loses nothing", async (
   });
   assert(copies.length >= 12, `${copies.length} copies`);
   for (const copy of copies) {
-    const hasOnlyDifference = bodyFilesIn(copy).some((path) => {
+    const hasOnlyDelta = bodyFilesIn(copy).some((path) => {
       const sha256 = path.slice(-64);
       return !existsSync(`${copy}/bodies/${sha256.slice(0, 2)}/${sha256}`);
     });
-    if (hasOnlyDifference) assertEquals(formatIn(copy), 8, copy);
+    if (hasOnlyDelta) assertEquals(formatIn(copy), 8, copy);
     await visit(copy, async (store) => {
       assert(hashesIn(store).size >= 2);
       await assertReadable(store);

@@ -1,4 +1,4 @@
-/** Versions of a large file, for the tests of differences. */
+/** Versions of a large file, for the tests of deltas. */
 import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
@@ -75,8 +75,8 @@ export function whole(body: Uint8Array): string {
   return `${sha256Of(body).slice(0, 2)}/${sha256Of(body)}`;
 }
 
-/** The path of a difference, below `bodies/`. */
-export function difference(body: Uint8Array): string {
+/** The path of a delta, below `bodies/`. */
+export function delta(body: Uint8Array): string {
   return `differences/${sha256Of(body)}`;
 }
 

@@ -1,8 +1,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { BytesReader } from "../../../lib/storage/body.ts";
-import { BodyFiles } from "../../../lib/storage/differences/body_files.ts";
-import { writeDifference } from "../../../lib/storage/differences/difference_file.ts";
-import { chainMax } from "../../../lib/storage/differences/joined_body.ts";
+import { BodyFiles } from "../../../lib/storage/deltas/body_files.ts";
+import { writeDelta } from "../../../lib/storage/deltas/delta_file.ts";
+import { chainMax } from "../../../lib/storage/deltas/joined_body.ts";
 import { testInDirectory } from "../in_directory.ts";
 import { bytesOf, readAll, sha256Of } from "../sample.ts";
 
@@ -22,7 +22,7 @@ testInDirectory("a chain of differences has a limit, and is never a circle", asy
     const [sha256, reader] = [sha256Of(bodyAt(depth)), new BytesReader(bodyAt(depth))];
     assert(bodies.mayHaveBase(sha256, base));
     const draft = { path: bodies.draftPath(), size: reader.size, base };
-    await writeDifference(draft.path, {
+    await writeDelta(draft.path, {
       sha256,
       size: reader.size,
       base,

@@ -1,19 +1,19 @@
 /**
- * The large bodies of a store: each is a whole file (`../bodies/large_bodies.ts`), or a difference.
+ * The large bodies of a store: each is a whole file (`lib/storage/bodies/large_bodies.ts`), or a delta.
  *
- * An older version of a large file keeps only the bytes that a newer version, its **base**, lacks. This **difference**
- * is a file in `bodies/differences/`, named by the hash of the body. The base may be a difference, too. Every **chain**
+ * An older version of a large file keeps only the bytes that a newer version, its **base**, lacks. This **delta**
+ * is a file in `bodies/differences/`, named by the hash of the body. The base may be a delta, too. Every **chain**
  * of bases ends with a whole body, usually that of the current file. `compaction.ts` decides which bodies are
- * differences.
+ * deltas.
  *
  * The database knows nothing of this. After a crash at any moment each body can still be read, because of three rules:
  *
  * 1. A new file of a body is read back, synced and renamed before its old file is removed.
- * 2. A base is not removed while a difference needs it, even if no record refers to it.
- * 3. If a body has both files, the whole one counts, and the difference is removed.
+ * 2. A base is not removed while a delta needs it, even if no record refers to it.
+ * 3. If a body has both files, the whole one counts, and the delta is removed.
  *
- * A read that fails its check (`../bodies/checked_reader.ts`) only makes the body **suspect**: it counts as missing, so
- * that requests go to other servers. A file is removed only by `check`, which has the SHA-256 as its proof.
+ * A read that fails its check (`lib/storage/bodies/checked_reader.ts`) only makes the body **suspect**: it counts as
+ * missing, so that requests go to other servers. A file is removed only by `check`, which has the SHA-256 as its proof.
  */
 import { Turns } from "../../runtime/turn.ts";
 import { BlockSummer, ChecksumFiles } from "../bodies/block_checksums.ts";
@@ -23,8 +23,8 @@ import { changeMark, ifFound, makeDirectory, namesIn, syncDirectory } from "../s
 import type { FileWriter } from "../bodies/file_writer.ts";
 import { type CreateOptions, LargeBodies } from "../bodies/large_bodies.ts";
 import { BodyDamagedError, type BodyReader, type BodyWriter, randomId } from "../store.ts";
-import { readTable } from "./difference_file.ts";
-import { chainMax, type Difference, JoinedBody } from "./joined_body.ts";
+import { readTable } from "./delta_file.ts";
+import { chainMax, type Delta, JoinedBody } from "./joined_body.ts";
 
 /** The memory for the chunks of all readers, in bytes. So many slow clients get smaller chunks. */
 export const readBytesMax = 32 * 1024 * 1024;
@@ -33,7 +33,7 @@ export const readBytesMax = 32 * 1024 * 1024;
 export interface BodyFilesOptions {
   /** The size of a body by its records; `undefined` if no record refers to it. */
   readonly sizeOf?: (sha256: string) => number | undefined;
-  /** Called when no difference needs a base any more. */
+  /** Called when no delta needs a base any more. */
   readonly onBaseFree?: (sha256: string) => void;
   /** Called when a read finds that a body is damaged, or that the body of a record is missing. */
   readonly onDamage?: (sha256: string) => void;
@@ -42,8 +42,8 @@ export interface BodyFilesOptions {
 /** The result of reading a whole body. `unknown`: it is missing, or was removed meanwhile. */
 type Verdict = "sound" | "damaged" | "unknown";
 
-/** A difference in `bodies/differences/`, unlike a draft. */
-interface StoredDifference extends Difference {
+/** A delta in `bodies/differences/`, unlike a draft. */
+interface StoredDelta extends Delta {
   /** How many bytes its file has less than the body. */
   readonly savedBytes: number;
   /** How many versions have the body. The totals of the store count its size once for each. */
@@ -56,15 +56,15 @@ interface StoredDifference extends Difference {
 export class BodyFiles {
   /** How many bytes all versions take less than their sizes. */
   savedBytes = 0;
-  /** The sizes of new versions that compaction has not looked at yet, by their hashes. They may become differences. */
+  /** The sizes of new versions that compaction has not looked at yet, by their hashes. They may become deltas. */
   readonly uncompacted = new Map<string, number>();
   readonly #options: BodyFilesOptions;
   readonly #whole: LargeBodies;
   readonly #checksums: ChecksumFiles;
   readonly #directory: string;
   readonly #folder: string;
-  readonly #differences = new Map<string, StoredDifference>();
-  /** The bodies that are differences from a base, by the hash of that base. */
+  readonly #deltas = new Map<string, StoredDelta>();
+  /** The bodies that are deltas from a base, by the hash of that base. */
   readonly #dependents = new Map<string, Set<string>>();
   readonly #suspects = new Set<string>();
   readonly #readers = new Set<BodyReader>();
@@ -87,17 +87,17 @@ export class BodyFiles {
     return this.#whole.writers;
   }
 
-  /** The hashes of the bodies that are differences. */
-  get differences(): readonly string[] {
-    return [...this.#differences.keys()];
+  /** The hashes of the bodies that are deltas. */
+  get deltas(): readonly string[] {
+    return [...this.#deltas.keys()];
   }
 
   /** The base of a body; `undefined` if it is whole or missing. */
   baseOf(sha256: string): string | undefined {
-    return this.#differences.get(sha256)?.base;
+    return this.#deltas.get(sha256)?.base;
   }
 
-  /** The differences that have this body as their base. */
+  /** The deltas that have this body as their base. */
   dependentsOf(sha256: string): readonly string[] {
     return [...this.#dependents.get(sha256) ?? []];
   }
@@ -124,15 +124,15 @@ export class BodyFiles {
 
   /** How many bytes a version with this body takes less than its size. */
   savedBy(sha256: string): number {
-    return this.#differences.get(sha256)?.savedBytes ?? 0;
+    return this.#deltas.get(sha256)?.savedBytes ?? 0;
   }
 
   /** Notes how many versions have a body. */
   countVersions(sha256: string, versions: number): void {
-    const difference = this.#differences.get(sha256);
-    if (difference === undefined) return;
-    this.savedBytes += (versions - difference.versions) * difference.savedBytes;
-    difference.versions = versions;
+    const delta = this.#deltas.get(sha256);
+    if (delta === undefined) return;
+    this.savedBytes += (versions - delta.versions) * delta.savedBytes;
+    delta.versions = versions;
   }
 
   /** Whether a body can be read, as far as that is known. */
@@ -148,9 +148,9 @@ export class BodyFiles {
   /** Returns the size of a body in bytes. */
   sizeOf(sha256: string): number | undefined {
     if (this.#suspects.has(sha256)) return undefined;
-    const difference = this.#differences.get(sha256);
-    if (difference === undefined) return this.#whole.sizeOf(sha256);
-    return this.has(sha256) ? difference.size : undefined;
+    const delta = this.#deltas.get(sha256);
+    if (delta === undefined) return this.#whole.sizeOf(sha256);
+    return this.has(sha256) ? delta.size : undefined;
   }
 
   /** Opens a body; `undefined` if it is missing or suspect. */
@@ -173,31 +173,31 @@ export class BodyFiles {
     return undefined;
   }
 
-  /** Starts a whole body. It replaces a difference of the same hash, and a suspect file. */
+  /** Starts a whole body. It replaces a delta of the same hash, and a suspect file. */
   create(options: CreateOptions): BodyWriter {
     const onArrival: CreateOptions["onArrival"] = (sha256, summer) => {
       options.onArrival(sha256, summer);
       this.#noteNewFile(sha256);
-      this.#removeDifference(sha256);
+      this.#removeDelta(sha256);
       this.#checksums.write(sha256, summer);
     };
     return this.#whole.create({ ...options, onArrival });
   }
 
-  /** A free path for the draft of a difference. After a crash, the next start removes it. */
+  /** A free path for the draft of a delta. After a crash, the next start removes it. */
   draftPath(): string {
     makeDirectory(`${this.#directory}/tmp`);
     return `${this.#directory}/tmp/${randomId()}`;
   }
 
   /** Whether a draft and its base give the body with this hash. */
-  async isSoundDraft(sha256: string, draft: Difference): Promise<boolean> {
+  async isSoundDraft(sha256: string, draft: Delta): Promise<boolean> {
     const body = this.#join(sha256, draft);
     return await this.#inspect(body, { sha256, usesChecksums: false }) === "sound";
   }
 
   /** Lets a draft, which was synced and read back, replace the file of a body. */
-  keepDraft(sha256: string, draft: Difference): void {
+  keepDraft(sha256: string, draft: Delta): void {
     const path = `${this.#folder}/${sha256}`;
     const { size: fileBytes } = Deno.statSync(draft.path);
     makeDirectory(this.#folder);
@@ -222,8 +222,8 @@ export class BodyFiles {
 
   /** Removes the bodies that are neither needed nor the base of a needed one. */
   sweep(isNeeded: (sha256: string) => boolean): void {
-    const kept = new Set(this.differences.filter(isNeeded).flatMap((one) => this.chainOf(one)));
-    for (const sha256 of this.differences) {
+    const kept = new Set(this.deltas.filter(isNeeded).flatMap((one) => this.chainOf(one)));
+    for (const sha256 of this.deltas) {
       if (!kept.has(sha256)) Deno.removeSync(this.#forget(sha256)?.path ?? "");
     }
     for (const sha256 of this.#whole.all()) {
@@ -242,10 +242,10 @@ export class BodyFiles {
   async isTouched(): Promise<boolean> {
     const turns = new Turns();
     let isTouched = await this.#whole.isTouched();
-    for (const difference of this.#differences.values()) {
-      const mark = changeMark(difference.path);
-      isTouched ||= mark !== difference.mark;
-      difference.mark = mark;
+    for (const delta of this.#deltas.values()) {
+      const mark = changeMark(delta.path);
+      isTouched ||= mark !== delta.mark;
+      delta.mark = mark;
       await turns.share();
     }
     return isTouched;
@@ -260,7 +260,7 @@ export class BodyFiles {
     const isSound = !this.#suspects.has(sha256) &&
       await this.#inspectStored(sha256, { usesChecksums: true }) !== "damaged";
     if (isSound) return;
-    // A difference is only to blame if its base is sound.
+    // A delta is only to blame if its base is sound.
     for (const link of this.chainOf(sha256).toReversed()) {
       const checked = { sha256: link };
       this.#checked.add(checked);
@@ -309,7 +309,7 @@ export class BodyFiles {
     } finally {
       reader.close();
     }
-    const isStored = this.#differences.has(sha256) || this.#whole.has(sha256);
+    const isStored = this.#deltas.has(sha256) || this.#whole.has(sha256);
     if (summer !== undefined && isStored && !this.#isClosed) this.#checksums.write(sha256, summer);
     return "sound";
   }
@@ -334,17 +334,17 @@ export class BodyFiles {
   }
 
   #openUnchecked(sha256: string): UncheckedBody | undefined {
-    const difference = this.#differences.get(sha256);
-    if (difference === undefined) return this.#whole.open(sha256);
+    const delta = this.#deltas.get(sha256);
+    if (delta === undefined) return this.#whole.open(sha256);
     return this.#whole.has(this.chainOf(sha256).at(-1) ?? "") ? this.#join(sha256) : undefined;
   }
 
-  /** Opens a difference: the stored one, or a `draft` that is about to replace it. */
-  #join(sha256: string, draft?: Difference): UncheckedBody {
-    const differenceOf = (link: string) => (link === sha256 ? draft : undefined) ?? this.#differences.get(link);
+  /** Opens a delta: the stored one, or a `draft` that is about to replace it. */
+  #join(sha256: string, draft?: Delta): UncheckedBody {
+    const deltaOf = (link: string) => (link === sha256 ? draft : undefined) ?? this.#deltas.get(link);
     return new JoinedBody(
-      { sha256, size: differenceOf(sha256)?.size ?? 0 },
-      { differenceOf, openWhole: (link) => this.#whole.open(link) },
+      { sha256, size: deltaOf(sha256)?.size ?? 0 },
+      { deltaOf, openWhole: (link) => this.#whole.open(link) },
     );
   }
 
@@ -359,11 +359,11 @@ export class BodyFiles {
   /** Removes the file of a body, even if it is a base. Returns whether there was one. */
   #removeFile(sha256: string): boolean {
     this.#suspects.delete(sha256);
-    const wasDifference = this.#removeDifference(sha256);
-    return this.#whole.remove(sha256) || wasDifference;
+    const wasDelta = this.#removeDelta(sha256);
+    return this.#whole.remove(sha256) || wasDelta;
   }
 
-  /** Reads the table of a difference. Removes the file if it is damaged, or the body is also stored whole. */
+  /** Reads the table of a delta. Removes the file if it is damaged, or the body is also stored whole. */
   #load(sha256: string): void {
     const path = `${this.#folder}/${sha256}`;
     try {
@@ -379,29 +379,29 @@ export class BodyFiles {
     Deno.removeSync(path);
   }
 
-  #remember(sha256: string, { fileBytes, ...difference }: Difference & { fileBytes: number }): void {
-    const { path, size, base } = difference;
-    const stored = { ...difference, savedBytes: size - fileBytes, versions: 0 };
-    this.#differences.set(sha256, { ...stored, mark: changeMark(path) });
+  #remember(sha256: string, { fileBytes, ...delta }: Delta & { fileBytes: number }): void {
+    const { path, size, base } = delta;
+    const stored = { ...delta, savedBytes: size - fileBytes, versions: 0 };
+    this.#deltas.set(sha256, { ...stored, mark: changeMark(path) });
     this.#dependents.set(base, (this.#dependents.get(base) ?? new Set<string>()).add(sha256));
   }
 
-  #forget(sha256: string): Difference | undefined {
-    const difference = this.#differences.get(sha256);
-    if (difference === undefined) return undefined;
+  #forget(sha256: string): Delta | undefined {
+    const delta = this.#deltas.get(sha256);
+    if (delta === undefined) return undefined;
     this.countVersions(sha256, 0);
-    this.#differences.delete(sha256);
-    const siblings = this.#dependents.get(difference.base);
+    this.#deltas.delete(sha256);
+    const siblings = this.#dependents.get(delta.base);
     siblings?.delete(sha256);
-    if (siblings?.size === 0) this.#dependents.delete(difference.base);
-    return difference;
+    if (siblings?.size === 0) this.#dependents.delete(delta.base);
+    return delta;
   }
 
-  #removeDifference(sha256: string): boolean {
-    const difference = this.#forget(sha256);
-    if (difference === undefined) return false;
-    ifFound(() => Deno.removeSync(difference.path));
-    this.#noteUnused(difference.base);
+  #removeDelta(sha256: string): boolean {
+    const delta = this.#forget(sha256);
+    if (delta === undefined) return false;
+    ifFound(() => Deno.removeSync(delta.path));
+    this.#noteUnused(delta.base);
     return true;
   }
 

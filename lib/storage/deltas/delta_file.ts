@@ -1,5 +1,5 @@
 /**
- * The file of a difference: a body without the ranges that another body, its base, has too (`body_files.ts`).
+ * The file of a delta: a body without the ranges that another body, its base, has too (`body_files.ts`).
  *
  * ```
  * the gaps    the bytes of the body that the base lacks, one range after the other
@@ -32,13 +32,13 @@ export interface Table {
   readonly gaps: string;
 }
 
-/** A range of a body that begins at `at`. Its bytes begin at `from`, in the base or in the file of the difference. */
+/** A range of a body that begins at `at`. Its bytes begin at `from`, in the base or in the file of the delta. */
 export interface Segment extends Copy {
   readonly isInBase: boolean;
 }
 
 /** Writes a new file, and syncs it. `read` reads the body. */
-export async function writeDifference(
+export async function writeDelta(
   path: string,
   { read, ...table }: Omit<Table, "gaps"> & { readonly read: ReadRange },
 ): Promise<void> {

@@ -1,10 +1,10 @@
 /**
- * Compaction: turns the bodies of older versions into differences (`body_files.ts`), and back. It works in the
+ * Compaction: turns the bodies of older versions into deltas (`body_files.ts`), and back. It works in the
  * background, on one body at a time, until these rules hold:
  *
  * 1. The body of a current file is whole: it is read more often, and mirrors share its blocks.
- * 2. The body of an older version is a difference from the next newer version, if that saves half of its bytes.
- * 3. No difference has a base that was dropped or purged. It gets another base or becomes whole, and the old base is
+ * 2. The body of an older version is a delta from the next newer version, if that saves half of its bytes.
+ * 3. No delta has a base that was dropped or purged. It gets another base or becomes whole, and the old base is
  *    removed.
  *
  * All bodies can be read at all times, so nothing waits for this work. Without room on the disk it is tried again
@@ -25,7 +25,7 @@ import { type DiskSpace, reserveBytes } from "../space/disk_space.ts";
 import { BodyDamagedError, type BodyReader, StoreFailedError } from "../store.ts";
 import type { RecordChange } from "../store_rules.ts";
 import type { BodyFiles } from "./body_files.ts";
-import { writeDifference } from "./difference_file.ts";
+import { writeDelta } from "./delta_file.ts";
 import { findSharedRanges } from "./shared_ranges.ts";
 
 /** The wait after a change, in milliseconds: other servers and mirrors get the new version first. */
@@ -34,7 +34,7 @@ const afterChangeMs = 2000;
 /** The wait for all other work, in milliseconds. It is longer than `ring upgrade` may go back to the old program. */
 const laterMs = 300_000;
 
-/** The least share of a body that a difference has to save. */
+/** The least share of a body that a delta has to save. */
 const savedShareMin = 0.5;
 
 /** The parts of a store that {@linkcode Compaction} uses. */
@@ -70,9 +70,9 @@ export class Compaction {
   /** Goes on with the work that the last run has left. */
   constructor(options: CompactionOptions) {
     this.#options = options;
-    const { differences } = options.bodies;
-    options.format.set({ hasDifferences: differences.length > 0 });
-    for (const sha256 of differences) {
+    const { deltas } = options.bodies;
+    options.format.set({ hasDeltas: deltas.length > 0 });
+    for (const sha256 of deltas) {
       this.#countVersions(sha256);
       this.note(sha256);
     }
@@ -96,7 +96,7 @@ export class Compaction {
     }
   }
 
-  /** Notes a body that the scrub has read. So versions from older releases become differences, too. */
+  /** Notes a body that the scrub has read. So versions from older releases become deltas, too. */
   noteScrubbed(row: StoredRecord): void {
     const { sha256, size } = row.record;
     const isWholeFile = versionOf(row) === undefined && this.#options.bodies.savedBy(sha256) === 0;
@@ -128,19 +128,19 @@ export class Compaction {
   }
 
   /**
-   * Stores all bodies whole, for a program that knows no differences, and ends the compaction.
+   * Stores all bodies whole, for a program that knows no deltas, and ends the compaction.
    * @throws {StoreFullError} If the disk has no room for them.
    */
   async expandAll(): Promise<void> {
     const { bodies, format } = this.#options;
     await this.#inTurn(async () => {
-      for (const sha256 of bodies.differences) {
+      for (const sha256 of bodies.deltas) {
         // A version that cannot be read any more is lost for both programs.
         await this.#expand(sha256).catch((error) => {
           if (!(error instanceof BodyDamagedError)) throw diskError("write a body", error);
         });
       }
-      format.set({ hasDifferences: false });
+      format.set({ hasDeltas: false });
       this.close();
     });
   }
@@ -268,7 +268,7 @@ export class Compaction {
     return undefined;
   }
 
-  /** Stores a body as a difference from a newer version. Returns `false` if none has enough in common with it. */
+  /** Stores a body as a delta from a newer version. Returns `false` if none has enough in common with it. */
   async #shrink(sha256: string): Promise<boolean> {
     const base = this.#findBase(sha256);
     if (base === undefined || this.#unrelated.get(sha256) === base) return false;
@@ -285,7 +285,7 @@ export class Compaction {
     return true;
   }
 
-  /** Writes the difference of a body, reads it back, and lets it replace the file of the body. */
+  /** Writes the delta of a body, reads it back, and lets it replace the file of the body. */
   async #replace(
     body: BodyReader,
     { sha256, base, copies }: { sha256: string; base: string; copies: readonly Copy[] },
@@ -295,12 +295,12 @@ export class Compaction {
     const draft = { path: bodies.draftPath(), size, base };
     try {
       const read: BodyReader["chunks"] = (range) => body.chunks(range);
-      await writeDifference(draft.path, { sha256, size, base, copies, read });
+      await writeDelta(draft.path, { sha256, size, base, copies, read });
       if (!await bodies.isSoundDraft(sha256, draft) || this.#isClosed) return;
       // Both bodies may have been removed or restored meanwhile. From here on, nothing else runs.
       const isWanted = bodies.has(sha256) && !this.#isCurrent(sha256);
       if (!isWanted || !bodies.mayHaveBase(sha256, base)) return this.note(sha256);
-      format.set({ hasDifferences: true });
+      format.set({ hasDeltas: true });
       bodies.keepDraft(sha256, draft);
       this.#countVersions(sha256);
       space.noteRemoval();
@@ -310,7 +310,7 @@ export class Compaction {
     }
   }
 
-  /** Stores a body whole, if it is a difference. */
+  /** Stores a body whole, if it is a delta. */
   async #expand(sha256: string): Promise<void> {
     const { bodies, space, release, sync } = this.#options;
     if (bodies.baseOf(sha256) === undefined) return;
