@@ -71,8 +71,8 @@ export class Remote {
   /** The warnings that the command has printed. Parallel writes may each report the same. */
   readonly #warnings = new Set<string>();
   #answering: Address | undefined;
-  /** The only server to use, while {@linkcode useServerWithRoom} is in force. */
-  #withRoom: Address | undefined;
+  /** The only server to use, while {@linkcode useServerWithSpace} is in force. */
+  #withSpace: Address | undefined;
   /** Present while {@linkcode outlastRestarts} is in force. */
   #restarts: Restarts | undefined;
   #routes = new Map<Address, Route>();
@@ -237,23 +237,23 @@ export class Remote {
   }
 
   /**
-   * Uses the other server with the most room, until the result is disposed of. Call this if there was no room for these
-   * files. Returns `undefined` if the user has named the server, or no other one can help.
+   * Uses the other server with the most space, until the result is disposed of. Call this if there was no space for
+   * these files. Returns `undefined` if the user has named the server, or no other one can help.
    */
-  async useServerWithRoom(files: readonly { readonly name: string }[]): Promise<Disposable | undefined> {
+  async useServerWithSpace(files: readonly { readonly name: string }[]): Promise<Disposable | undefined> {
     if (this.#options.isNamed) return undefined;
     const full = localAddressOf(this.#answering ?? "");
     try {
       const { id, members, mounts = [], health } = await this.ask((client) => client.status({ withHealth: true }));
-      // A bucket has the same room at all servers.
+      // A bucket has the same space at all servers.
       if (files.every(({ name }) => mounts.some((folder) => name.startsWith(folder)))) return undefined;
-      const room = new Map(health?.servers.map(({ id, freeBytes }) => [id, freeBytes]));
+      const space = new Map(health?.servers.map(({ id, freeBytes }) => [id, freeBytes]));
       const others = members.filter((member) => member.id !== id && member.status === "alive" && !member.full)
-        .sort((one, other) => (room.get(other.id) ?? 0) - (room.get(one.id) ?? 0));
+        .sort((one, other) => (space.get(other.id) ?? 0) - (space.get(one.id) ?? 0));
       if (others.length === 0) return undefined;
-      this.#answering = this.#withRoom = await this.#findAnswering(others.map(({ address }) => address));
+      this.#answering = this.#withSpace = await this.#findAnswering(others.map(({ address }) => address));
       this.remark(`${full} is full, using ${localAddressOf(this.#answering)}`);
-      return { [Symbol.dispose]: () => this.#withRoom = undefined };
+      return { [Symbol.dispose]: () => this.#withSpace = undefined };
     } catch (error) {
       if (!(error instanceof RingError || error instanceof Deno.errors.NotCapable)) throw error;
       const reason = error instanceof RingError ? error.message : "To try a server with a public address, add --public";
@@ -303,7 +303,7 @@ export class Remote {
     const begunAt = performance.now();
     const failed = new Set<Address | undefined>();
     try {
-      const client = await connectToFirst(this.#withRoom === undefined ? order : [this.#withRoom], {
+      const client = await connectToFirst(this.#withSpace === undefined ? order : [this.#withSpace], {
         connect: (address, signal) =>
           RingClient.connect(address, {
             ...options,

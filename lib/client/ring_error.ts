@@ -54,8 +54,8 @@ export class StoppingError extends RingError {
   }
 }
 
-/** The server has no room for a file. */
-export class NoRoomError extends RingError {
+/** The server has no space for a file. */
+export class NoSpaceError extends RingError {
   /** `reason` is the part of the message that is the same for all files. */
   constructor(message: string, readonly reason = message) {
     super("failed", message);

@@ -117,8 +117,8 @@ async function open(
   }
 }
 
-/** Whether a server lacks files because its disk is full. It gets them when there is room again. */
-export function lacksRoom(standing: Standing): boolean {
+/** Whether a server lacks files because its disk is full. It gets them when there is space again. */
+export function lacksSpace(standing: Standing): boolean {
   return "status" in standing && standing.status.readOnly === true && standing.status.compared !== undefined;
 }
 
@@ -126,7 +126,7 @@ export function lacksRoom(standing: Standing): boolean {
  * Whether it is worth waiting: all servers answer, but have different files, or do not list each other as alive yet.
  */
 function isChanging(all: readonly Standing[]): boolean {
-  const standings = all.filter((standing) => !lacksRoom(standing));
+  const standings = all.filter((standing) => !lacksSpace(standing));
   const statuses = standings.flatMap((standing) => "status" in standing ? [standing.status] : []);
   if (statuses.length < standings.length) return false;
   const ids = new Set(statuses.map(({ id }) => id));

@@ -34,7 +34,7 @@ export class ByteCache<Value> {
     this.delete(key);
     const cost = bytes + 2 * key.length + entryBytes;
     if (cost > this.#bytesMax) return;
-    this.#makeRoom(cost);
+    this.#makeSpace(cost);
     this.#entries.set(key, { value, bytes: cost, isUsed: false });
     this.#bytes += cost;
   }
@@ -44,8 +44,8 @@ export class ByteCache<Value> {
     this.#entries.delete(key);
   }
 
-  /** Evicts entries until there is room. The loop ends, because each entry gets only one second chance. */
-  #makeRoom(bytes: number): void {
+  /** Evicts entries until there is space. The loop ends, because each entry gets only one second chance. */
+  #makeSpace(bytes: number): void {
     for (const [key, entry] of this.#entries) {
       if (this.#bytes + bytes <= this.#bytesMax) return;
       this.delete(key);

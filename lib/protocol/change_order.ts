@@ -16,7 +16,7 @@ function protectsOthers({ name }: { readonly name: string }): boolean {
  * Divides changes into turns, one after the other. So visitors never get a page without the files that it uses, or a
  * file without the passwords that protect it:
  *
- * 1. deletions that make room: there will be a folder in the place of a file, or a file in the place of its folder,
+ * 1. deletions that make space: there will be a folder in the place of a file, or a file in the place of its folder,
  * 2. files that protect others,
  * 3. styles, scripts, images and other files,
  * 4. pages,

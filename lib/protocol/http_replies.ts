@@ -187,7 +187,7 @@ export type Sharing = Maybe<
   }
 >;
 
-/** A change of one member, as a server has noticed it. `full` if the member had no room for files. */
+/** A change of one member, as a server has noticed it. `full` if the member had no space for files. */
 export interface MemberChange extends Pick<ListedMember, "id" | "address"> {
   readonly at: number;
   readonly status: Exclude<ListedMember["status"], "suspect">;

@@ -80,7 +80,7 @@ export interface RecordWrite {
   readonly body?: Uint8Array;
   /** For a change (`changeName`): the records that its list has. The shell adds them. */
   readonly listed?: readonly FileRecord[];
-  /** Present if enough other servers have the record. The shell may answer `full` to keep room for the site. */
+  /** Present if enough other servers have the record. The shell may answer `full` to keep space for the site. */
   readonly isSpare?: true;
 }
 
@@ -92,7 +92,7 @@ export type WriteOutcome =
   | { readonly outcome: "superseded"; readonly previous: FileRecord }
   /** Neither the write nor the store has the body; nothing was changed. */
   | { readonly outcome: "bodyMissing" }
-  /** There is no room on the disk; nothing was changed. */
+  /** There is no space on the disk; nothing was changed. */
   | { readonly outcome: "full" };
 
 /** How the list of a change compares with the store. */
@@ -178,7 +178,7 @@ export type Input =
     readonly type: "fetched";
     readonly token: Token;
     readonly ok: boolean;
-    /** Present, and true, if a source had the body, but there is no room for it here. */
+    /** Present, and true, if a source had the body, but there is no space for it here. */
     readonly lacksRoom?: true;
     readonly body?: Uint8Array;
   }
@@ -191,7 +191,7 @@ export type Input =
    * `files` is the digest of the store's files now.
    */
   | { readonly type: "damaged"; readonly request: RequestId; readonly names: readonly string[]; readonly files: string }
-  /** This server's disk has become full, or has room again. */
+  /** This server's disk has become full, or has space again. */
   | { readonly type: "room"; readonly isFull: boolean }
   /** A client asks to drop tombstones on all servers; answered by the effect `answer`. */
   | { readonly type: "collect"; readonly request: RequestId }
@@ -203,7 +203,9 @@ export type Input =
 /** The limits of the core: open requests, searches on other servers, and the time of a circle. */
 export type CoreBound = "requests" | "look_ups" | "circle_time";
 
-/** A file that is not stored here, as for lack of room: the shell passes its body on from the first source that has it. */
+/**
+ * A file that is not stored here, as for lack of space: the shell passes its body on from the first source that has it.
+ */
 export interface Elsewhere {
   readonly record: FileRecord;
   readonly sources: readonly Address[];

@@ -132,7 +132,7 @@ function deploy({ world, server: { running }, random }: Context): void {
   if (lines.length > 0) sendNext();
 }
 
-/** A full disk has room for staged files, and either for all but one file of the site, or for nothing else. */
+/** A full disk has space for staged files, and either for all but one file of the site, or for nothing else. */
 function fillOrFree({ server: { disk }, random }: Context): void {
   const large = random.pick([undefined, ...Object.keys(siteFiles)]);
   disk.isFull = !disk.isFull;

@@ -56,13 +56,13 @@ export class Disk {
   /** The durable records of the names that were written since the last sync. */
   readonly #unsynced = new Map<string, FileRecord | undefined>();
   #durableStamp: Stamp = stampZero;
-  /** Whether there is no room for another file. */
+  /** Whether there is no space for another file. */
   isFull = false;
-  /** Present if a full disk has room for some files. */
+  /** Present if a full disk has space for some files. */
   stillFits: ((name: string) => boolean) | undefined;
   /** Whether a full disk refuses a change if one of its files does not fit. Otherwise one that fits is enough. */
   needsAllToFit = false;
-  /** Whether it keeps the rest of its room for the site, and so refuses spare copies. */
+  /** Whether it keeps the rest of its space for the site, and so refuses spare copies. */
   keepsReserve = false;
   /** The names that a scrub would report as damaged. */
   readonly damaged = new Set<string>();
@@ -194,7 +194,7 @@ export class Disk {
     return this.#bodies.get(hash);
   }
 
-  /** Stores a body, and returns whether there was room for it. */
+  /** Stores a body, and returns whether there was space for it. */
   putBody(hash: string, body: Uint8Array): boolean {
     if (this.isFull && this.stillFits === undefined) return false;
     this.#bodies.set(hash, body);
@@ -220,7 +220,7 @@ export class Disk {
       const previous = this.look(name);
       const outcome = this.#records.write(write, {
         hasBody: ({ sha256 }) => this.hasBody(sha256),
-        hasRoomFor: () => !this.isFull || isDecided || this.stillFits?.(name) === true,
+        hasSpaceFor: () => !this.isFull || isDecided || this.stillFits?.(name) === true,
       });
       const isChanged = this.look(name) !== previous;
       if (isChanged && !this.#unsynced.has(name)) this.#unsynced.set(name, previous);

@@ -1,6 +1,6 @@
 /**
  * The site of a simulated ring: some of its files are first files (`lib/ring/repair/first_files.ts`), and the others
- * are private. One more file is published at a random time, and disks have no room for private files for a while.
+ * are private. One more file is published at a random time, and disks have no space for private files for a while.
  */
 import { isStaged } from "../storage/versions/version_rules.ts";
 import { listedItems } from "./changing_clients.ts";
@@ -40,8 +40,8 @@ function refusePrivateFiles(world: World, random: Random): void {
   world.disturb({ stalls: true });
   disk.isFull = true;
   // Staged files always fit, so that a change is sent, and fails only then.
-  const hasRoomForSite = random.chance(tight.siteFitsChance);
-  disk.stillFits = (name) => isStaged(name) || (hasRoomForSite && world.firstPlaces.includes(name));
+  const hasSpaceForSite = random.chance(tight.siteFitsChance);
+  disk.stillFits = (name) => isStaged(name) || (hasSpaceForSite && world.firstPlaces.includes(name));
   world.schedule(random.integer(tight.msMax), () => {
     if (disk.isFull) world.disturb({ stalls: true });
     disk.isFull = false;

@@ -44,7 +44,7 @@ import { formatDuration } from "./units.ts";
  */
 const droppedMs = 86_400_000;
 
-/** Files should leave this part of their room free. Of a disk that other programs fill, so many bytes are enough. */
+/** Files should leave this part of their space free. Of a disk that other programs fill, so many bytes are enough. */
 const freeShare = 1 / 20;
 const freeBytesEnough = 5_000_000_000;
 
@@ -286,15 +286,21 @@ function findReportedProblems(about: Answered, { servers, now }: HealthFacts): F
     found.push({ kind: "lost", ...facts, ...words.lost({ name, count: lost.count, isAnyGone }) });
   }
   if (readOnly) {
-    const withRoom = servers.filter(({ status }) => status !== undefined && !status.readOnly).length;
+    const withSpace = servers.filter(({ status }) => status !== undefined && !status.readOnly).length;
     found.push({
       kind: "full",
       about,
       since: since.full,
-      ...words.full({ name, withRoom, all: servers.length, protectedBytes, reserveBytes: condition?.siteReserveBytes }),
+      ...words.full({
+        name,
+        withSpace,
+        all: servers.length,
+        protectedBytes,
+        reserveBytes: condition?.siteReserveBytes,
+      }),
     });
   } else if (room !== undefined && isLittle(room, bytes)) {
-    found.push({ kind: "room", about, mark: "", ...words.littleRoom(name, { ...room, protectedBytes }) });
+    found.push({ kind: "room", about, mark: "", ...words.littleSpace(name, { ...room, protectedBytes }) });
   }
   if (clock !== undefined) {
     found.push({

@@ -19,7 +19,7 @@ export interface Member {
   name?: string;
   /** The server through which the page's server reaches it. */
   relay?: string;
-  /** The server has no room for files, and may lack some. */
+  /** The server has no space for files, and may lack some. */
   full?: true;
 }
 

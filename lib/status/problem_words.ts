@@ -115,8 +115,8 @@ export function apart(name: string, others: readonly string[]): Words {
   };
 }
 
-/** The advice for a server without room. It names no purge: the owner may be in the middle of a restore. */
-function roomSteps(protectedBytes: number): readonly string[] {
+/** The advice for a server without space. It names no purge: the owner may be in the middle of a restore. */
+function spaceSteps(protectedBytes: number): readonly string[] {
   const enlarge = "Free room on that disk, or let ring use more of it: `--max-bytes 80GB`";
   if (protectedBytes === 0) return [enlarge, "Or delete what nobody needs: new files then take its room"];
   return [
@@ -127,27 +127,29 @@ function roomSteps(protectedBytes: number): readonly string[] {
 }
 
 export function full(
-  { name, withRoom, all, protectedBytes, reserveBytes = 0 }: {
+  { name, withSpace, all, protectedBytes, reserveBytes = 0 }: {
     name: string;
-    withRoom: number;
+    withSpace: number;
     all: number;
     protectedBytes: number;
     reserveBytes?: number | undefined;
   },
 ): Words {
-  const risk = withRoom === 0
+  const risk = withSpace === 0
     ? "Nothing can be uploaded until there is room."
-    : `New files are on ${countText(withRoom, "server")} instead of ${all} until there is room.`;
-  const steps = [...roomSteps(protectedBytes), "If it has reached its `--max-files`, raise that limit"];
+    : `New files are on ${countText(withSpace, "server")} instead of ${all} until there is room.`;
+  const steps = [...spaceSteps(protectedBytes), "If it has reached its `--max-files`, raise that limit"];
   if (reserveBytes === 0) return { title: `${name} is full, and takes no new files`, risk, steps };
   return {
     title: `${name} is full, and takes no copies of new private files`,
-    risk: `${withRoom === 0 ? "" : `${risk} `}It keeps ${formatSize(reserveBytes)} in reserve for deploys of the site.`,
-    steps: [...roomSteps(protectedBytes), "Or let private files use the reserve: `--site-reserve 0`"],
+    risk: `${withSpace === 0 ? "" : `${risk} `}It keeps ${
+      formatSize(reserveBytes)
+    } in reserve for deploys of the site.`,
+    steps: [...spaceSteps(protectedBytes), "Or let private files use the reserve: `--site-reserve 0`"],
   };
 }
 
-export function littleRoom(
+export function littleSpace(
   name: string,
   { freeBytes, protectedBytes }: { freeBytes: number; protectedBytes: number },
 ): Words {
@@ -155,7 +157,7 @@ export function littleRoom(
   return {
     title: `${name} is almost full`,
     risk: `It has room for ${formatSize(freeBytes)} more.${displaced}`,
-    steps: roomSteps(protectedBytes),
+    steps: spaceSteps(protectedBytes),
   };
 }
 

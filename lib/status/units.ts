@@ -120,7 +120,7 @@ export function stampMillis(stamp: string): number {
   return parseInt(stamp.slice(0, 12), 16);
 }
 
-/** From so many bytes on, a command and the page say that deleted files still take room. */
+/** From so many bytes on, a command and the page say that deleted files still take space. */
 export const largeDeletionBytes = 10_000_000;
 
 /** The local day of a time in milliseconds since 1970: `2027-11-30`. */

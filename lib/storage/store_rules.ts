@@ -39,7 +39,7 @@ export interface WriteContext {
   /** Whether the store has the body of a record, with the size that the record states. */
   readonly hasBody: (record: FileRecord) => boolean;
   /** Whether the store may grow by this much. Not called for tombstones, which are always stored. */
-  readonly hasRoomFor: (growth: Amount) => boolean;
+  readonly hasSpaceFor: (growth: Amount) => boolean;
 }
 
 /** The answer to a write, and the record to store instead of `previous`, if any. */
@@ -67,7 +67,7 @@ export const dormantMax = 1_000_000;
 export function decideWrite(write: RecordWrite, context: WriteContext): WriteDecision {
   assertInlineBody(write);
   const { record } = write;
-  const { previous, findDropped, hasBody, hasRoomFor } = context;
+  const { previous, findDropped, hasBody, hasSpaceFor } = context;
   if (previous === undefined && !record.deleted) {
     const stamp = findDropped(record);
     if (stamp !== undefined && stamp > record.stamp) {
@@ -81,7 +81,7 @@ export function decideWrite(write: RecordWrite, context: WriteContext): WriteDec
       body === keptBody(previous) && !hasBody(record);
     if (!isBodyLost) return { outcome: { outcome: "superseded", previous } };
   }
-  if (!record.deleted && !hasRoomFor(growthOf(record, previous))) {
+  if (!record.deleted && !hasSpaceFor(growthOf(record, previous))) {
     return { outcome: { outcome: "full" } };
   }
   if (needsStoredBody(write) && !hasBody(record)) return { outcome: { outcome: "bodyMissing" } };
@@ -183,7 +183,7 @@ export class RecordTotals {
   buckets: Uint8Array;
   /** The highest stamp that any record has had. It stays when that record is dropped. */
   highestStamp: Stamp;
-  /** The room that versions take ({@linkcode bytesOfVersion}). All other totals leave out versions. */
+  /** The space that versions take ({@linkcode bytesOfVersion}). All other totals leave out versions. */
   versionBytes: number;
   /** See `Store.versionsFrom`. */
   versionsFrom: number;

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
-import { areEqual, compareMembers, lacksRoom, verifyMember } from "../../lib/client/verification.ts";
+import { areEqual, compareMembers, lacksSpace, verifyMember } from "../../lib/client/verification.ts";
 import type { ClientAnswer, StatusAnswer } from "../../lib/protocol/requests.ts";
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import type { Member } from "../../lib/ring/membership/member.ts";
@@ -146,7 +146,7 @@ testWithNet("compareMembers() does not wait for a server that lacks files becaus
       const lacking = { ...memberAt(second), id: other.id, status: "joining" } as const;
       members.push(lacking);
       const standings = await compareMembers([memberAt(first), lacking], patient);
-      assertEquals(standings.map(lacksRoom), [false, true]);
+      assertEquals(standings.map(lacksSpace), [false, true]);
       assertEquals(answers, 1);
     }));
 });

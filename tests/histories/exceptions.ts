@@ -62,7 +62,7 @@ const aboutFiles = {
 const aboutRefusals = {
   noRight: "A key or a share link grants access to the folders that it names.",
   linkLimit: "it accepts files until the folder has the size that you choose",
-  noRoom: "A server that is `full` in `ring status` refuses new files, while the others accept them.",
+  noSpace: "A server that is `full` in `ring status` refuses new files, while the others accept them.",
   takenName: "A new file cannot have the name of a folder, or be below a file, except over S3.",
   privateInBucket:
     "Objects have no ACL of their own, so a file that has to stay private is refused in a public folder.",

@@ -38,7 +38,7 @@ export function findObstacle(
   }
   if (addsFormerName(scene, writes)) return "formerName";
   if (hasTakenName(scene, writes)) return "takenName";
-  return fitsQuota(scene, writes) ? undefined : "noRoom";
+  return fitsQuota(scene, writes) ? undefined : "noSpace";
 }
 
 /** The exception that keeps these files from their state at a time, in milliseconds since 1970. */
@@ -50,7 +50,9 @@ export function findLostPast(
   if (names.some((name) => name.startsWith(mountedFolder))) return "noUndoInBucket";
   // A server that has had no room for another one's write is `joining` until that write has timed out.
   const mayCatchUp = setup.hasLittleRoom && scene.ring.live.length > 1;
-  if (mayCatchUp && model.steps.values().some(({ isOk, time }) => !isOk && Date.now() - time < 60_000)) return "noRoom";
+  if (mayCatchUp && model.steps.values().some(({ isOk, time }) => !isOk && Date.now() - time < 60_000)) {
+    return "noSpace";
+  }
   if (model.steps.values().some((step) => step.do === "setSite" && step.isOk && step.time >= time)) return "beforeSite";
   const versions = [...model.ended, ...model.files.values()].filter(({ name }) => names.includes(name));
   if (versions.some(({ isFromBucket }) => isFromBucket)) return "outOfBucket";

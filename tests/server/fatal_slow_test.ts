@@ -36,7 +36,7 @@ const cases: readonly Case[] = [
   { what: "the sync of a DELETE", needs: "sync", wire: [{ type: "DELETE", item: "small" }] },
   {
     what: "the look for room for a PUT",
-    needs: "lacksRoomFor",
+    needs: "lacksSpaceFor",
     wire: [{ type: "PUT", item: "a", size: small.length }, small],
   },
   {

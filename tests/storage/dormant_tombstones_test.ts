@@ -11,7 +11,7 @@ const oldFiles = names.map((name) => ({ record: recordOf(name, { stamp: 1, body:
 
 Deno.test("MemoryRecords remembers a limited number of dropped tombstones", () => {
   const records = new MemoryRecords(max);
-  const context = { hasBody: () => true, hasRoomFor: () => true };
+  const context = { hasBody: () => true, hasSpaceFor: () => true };
   for (const name of names) {
     records.write(tombstone(name, 2), context);
     records.collect({ upTo: stampAt(2), limit: 1 });

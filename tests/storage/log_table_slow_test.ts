@@ -11,7 +11,7 @@ import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import {
   bytesOfVersion,
   logEntriesMax,
-  logRoom,
+  logSpace,
   type VersionOptions,
   versionsMax,
 } from "../../lib/storage/versions/version_rules.ts";
@@ -80,14 +80,14 @@ testInDirectory("a write that leaves no version leaves no entry in the log", asy
 });
 
 for (
-  const { what, name, logRoom } of [
-    { what: "entries", name: "a", logRoom: { entries: 100, bytes: Infinity } },
-    { what: "bytes", name: "é".repeat(300), logRoom: { entries: Infinity, bytes: 50_000 } },
+  const { what, name, logSpace } of [
+    { what: "entries", name: "a", logSpace: { entries: 100, bytes: Infinity } },
+    { what: "bytes", name: "é".repeat(300), logSpace: { entries: Infinity, bytes: 50_000 } },
   ]
 ) {
   testInDirectory(`the log keeps to its limit in ${what}, also after a restart`, async (directory) => {
     for (const start of [0, 1000]) {
-      const size = await use({ directory, logRoom }, async (store) => {
+      const size = await use({ directory, logSpace }, async (store) => {
         await store.scrub("", 1);
         for (let ms = start; ms < start + 300; ms += 2) {
           store.write([put(name + ms, { ms, command: commandId(now) }), tombstone(name + ms, now + ms + 1)]);
@@ -95,22 +95,22 @@ for (
         assertEquals(store.history({ limit: 1 }).records[0]?.name, name + (start + 298));
         assertEquals(store.versions({ name: `${name}0`, limit: 9 }).length, 1, "versions stay");
       });
-      assert(size.entries <= logRoom.entries && size.bytes <= logRoom.bytes, JSON.stringify(size));
+      assert(size.entries <= logSpace.entries && size.bytes <= logSpace.bytes, JSON.stringify(size));
       assert(size.entries > 50, JSON.stringify(size));
     }
   });
 }
 
 Deno.test("the log may take a tenth of the disk, and 1 MiB of a full one", () => {
-  assertEquals(logRoom({ quota: 1, diskBytes: 2e9, freeBytes: 8e8, fileBytes: 1e8 }, 1e8), {
+  assertEquals(logSpace({ quota: 1, diskBytes: 2e9, freeBytes: 8e8, fileBytes: 1e8 }, 1e8), {
     entries: logEntriesMax,
     bytes: 1e8,
   });
-  assertEquals(logRoom({ quota: Infinity, diskBytes: 2e9, freeBytes: 0, fileBytes: 0 }, 0).bytes, 1024 * 1024);
+  assertEquals(logSpace({ quota: Infinity, diskBytes: 2e9, freeBytes: 0, fileBytes: 0 }, 0).bytes, 1024 * 1024);
 });
 
 testInDirectory("a command that the log has only in part is not undone", async (directory) => {
-  const options = { directory, logRoom: { entries: 100, bytes: Infinity } };
+  const options = { directory, logSpace: { entries: 100, bytes: Infinity } };
   const [long, last] = [commandId(now), commandId(now + 5000)];
   await use(options, (store) => {
     for (let ms = 0; ms < 150; ms++) store.write([put(`${ms}`, { ms, command: long })]);
@@ -126,7 +126,7 @@ testInDirectory("a command that the log has only in part is not undone", async (
 });
 
 testInDirectory("a change leaves the log as a whole", async (directory) => {
-  await use({ directory, logRoom: { entries: 1000, bytes: Infinity } }, async (store, history) => {
+  await use({ directory, logSpace: { entries: 1000, bytes: Infinity } }, async (store, history) => {
     change(store, { ms: 0, count: 900 });
     change(store, { ms: 5000, count: 200 });
     assertEquals((await history.log({})).commands.map(({ put }) => put), [200]);

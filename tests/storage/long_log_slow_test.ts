@@ -22,7 +22,7 @@ function open(directory: string, options: DiskStoreOptions = {}) {
 }
 
 Deno.test("the log grows step by step, but only on a quick disk with much room", () => {
-  const usual = { extraBytes: 2 * stepBytes, tookMs: 100, databaseBytes: 1e9, roomBytes: 1e10 };
+  const usual = { extraBytes: 2 * stepBytes, tookMs: 100, databaseBytes: 1e9, spaceBytes: 1e10 };
   const cases = [
     [{}, 3 * stepBytes],
     [{ extraBytes: extraBytesMax }, extraBytesMax],
@@ -30,8 +30,8 @@ Deno.test("the log grows step by step, but only on a quick disk with much room",
     [{ tookMs: 5000 }, stepBytes],
     [{ tookMs: 5000, extraBytes: 0 }, 0],
     [{ databaseBytes: 1e7 }, 0],
-    [{ roomBytes: 2e8 }, stepBytes],
-    [{ roomBytes: 1e8 }, 0],
+    [{ spaceBytes: 2e8 }, stepBytes],
+    [{ spaceBytes: 1e8 }, 0],
   ] as const;
   for (const [facts, bytes] of cases) {
     assertEquals(nextExtraBytes({ ...usual, ...facts }), bytes, JSON.stringify(facts));

@@ -40,12 +40,12 @@ export function testQuota(testWithStore: StoreTest): void {
   testWithStore("checks its quota before a file is written", (store) => {
     store.write([file("a", 60)]);
     assertEquals(store.bytesLeft, 40);
-    assertEquals(store.lacksRoomFor("b", 40), undefined);
+    assertEquals(store.lacksSpaceFor("b", 40), undefined);
     assertEquals(store.isFull, false);
-    assertEquals(store.lacksRoomFor("b", 41), "quota");
+    assertEquals(store.lacksSpaceFor("b", 41), "quota");
     assertEquals(store.isFull, true);
-    assertEquals(store.lacksRoomFor("a", 100), undefined);
-    assertEquals(store.lacksRoomFor("a", 101), "quota");
+    assertEquals(store.lacksSpaceFor("a", 100), undefined);
+    assertEquals(store.lacksSpaceFor("a", 101), "quota");
   }, hundredBytes);
 
   testWithStore("removes a large body that exceeds its quota", async (store) => {

@@ -43,11 +43,11 @@ const decisions: readonly {
     context: { hasBody: () => false },
     outcome: "bodyMissing",
   },
-  { what: "a file for which there is no room", context: { hasRoomFor: () => false }, outcome: "full" },
+  { what: "a file for which there is no room", context: { hasSpaceFor: () => false }, outcome: "full" },
   {
     what: "a deletion although there is no room",
     write: deletion,
-    context: { hasRoomFor: () => false },
+    context: { hasSpaceFor: () => false },
     outcome: "stored",
     stores: deletion.record,
   },
@@ -71,7 +71,7 @@ for (const { what, write = file, context, outcome, stores } of decisions) {
       previous: undefined,
       findDropped: () => undefined,
       hasBody: () => true,
-      hasRoomFor: () => true,
+      hasSpaceFor: () => true,
       ...context,
     });
     assertEquals([decision.outcome.outcome, decision.record], [outcome, stores]);

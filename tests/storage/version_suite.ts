@@ -308,7 +308,7 @@ export function testVersions(testWithStore: StoreTest): void {
     const files = new Writer(store, date = now);
     for (let count = 0; count < 2; count++) files.put("photo", 54_000);
     date += 6 * dayMs;
-    assertEquals([store.lacksRoomFor("new", 30_000), store.isFull], ["protection", true]);
+    assertEquals([store.lacksSpaceFor("new", 30_000), store.isFull], ["protection", true]);
     assertEquals(store.write([inline("new", { stamp: date, body: bytesOf(30_000) })]), [{ outcome: "full" }]);
     date += 2 * dayMs;
     assertEquals(store.isFull, false);
@@ -320,7 +320,7 @@ export function testVersions(testWithStore: StoreTest): void {
     const files = new Writer(store, now);
     files.put("a", 60_000);
     files.restore({ ...tombstone("a", 0).record, more: '{"moved":{"from":"a","to":"b"}}' });
-    assertEquals(store.lacksRoomFor("b", 60_000), "protection");
+    assertEquals(store.lacksSpaceFor("b", 60_000), "protection");
   }, { versions: { date: () => now, keepAtLeastMs: dayMs }, quota: { bytesMax: 100_000 } });
 
   const protecting = { versions: { date: () => now, keepAtLeastMs: 7 * dayMs }, quota: { bytesMax: 100_000 } };
@@ -372,7 +372,7 @@ export function testVersions(testWithStore: StoreTest): void {
         store.protection.ms = night < flagFrom ? 0 : 7 * dayMs;
         files.put("other", 0);
         const size = 32_000 + 10 * night;
-        if (store.lacksRoomFor(name, size) !== undefined) nights.push(night);
+        if (store.lacksSpaceFor(name, size) !== undefined) nights.push(night);
         else if (name === "dump") files.put(name, size);
         else move(files, { record: files.put(name, size), to: "dump" });
       }
@@ -556,7 +556,7 @@ export function testVersions(testWithStore: StoreTest): void {
     for (let n = 0; n < 40; n++) {
       assertEquals(store.write([inline("a", { stamp: now + n, body: body(n) })])[0]?.outcome, "stored");
       await store.sync();
-      assertEquals([store.isFull, store.lacksRoomFor("b", 1000)], [false, undefined]);
+      assertEquals([store.isFull, store.lacksSpaceFor("b", 1000)], [false, undefined]);
     }
     assertEquals(await readAll(store.openBody(sha256Of(body(39)))), body(39));
   }, { ...still, isLittle: true });

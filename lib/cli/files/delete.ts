@@ -113,7 +113,7 @@ export async function deleteFiles(
   try {
     await carryOut(removals, { mode: "together", status, deploy: status && deployOf(status, names) });
   } catch (error) {
-    if (error instanceof Error && lacksRoom(error)) context.warn(fullText);
+    if (error instanceof Error && lacksSpace(error)) context.warn(fullText);
     throw error;
   }
   const others = files.filter(({ record }) => record === undefined);
@@ -135,8 +135,8 @@ export async function deleteFiles(
 const fullText =
   "The servers need some room to keep so many deleted files: delete fewer at a time, or use `ring purge / --deleted`";
 
-/** Whether a change has failed because the servers have no room for it. Only the message says so. */
-export function lacksRoom({ message }: Pick<Error, "message">): boolean {
+/** Whether a change has failed because the servers have no space for it. Only the message says so. */
+export function lacksSpace({ message }: Pick<Error, "message">): boolean {
   return /\bno room left\b/.test(message);
 }
 

@@ -79,7 +79,7 @@ interface ChangedFiles {
   readonly isGone?: boolean;
 }
 
-/** Whether the ring keeps older versions of these files, if there is room for them. */
+/** Whether the ring keeps older versions of these files, if there is space for them. */
 function mayUndo({ status: { undoBytes, mounts }, names, deleted }: ChangedFiles): boolean {
   const files = [...names.map((name) => ({ name })), ...deleted];
   return undoBytes !== undefined && !areInBucket(files, mounts);
@@ -102,7 +102,7 @@ async function showUndo(context: CommandContext, client: RingClient, change: Cha
     context.print(`to take this back, with the ring's secret: ring undo ${commandId}`);
     return true;
   }
-  // A full server that lacks files cannot tell what is lost. Its stand-in, which would do the undo, has more room.
+  // A full server that lacks files cannot tell what is lost. Its stand-in, which would do the undo, has more space.
   const lost = standInsOf(change.status).length > 0 ? [] : await findLost(client, commandId);
   if (lost.length === 0) {
     context.print(`to take this back: ring undo ${commandId}`);
@@ -114,7 +114,7 @@ async function showUndo(context: CommandContext, client: RingClient, change: Cha
   return false;
 }
 
-/** Says after a large deletion that it has freed no room yet. */
+/** Says after a large deletion that it has freed no space yet. */
 function showKept(context: CommandContext, { status, names, deleted, isGone }: ChangedFiles): void {
   const bytes = deleted.reduce((sum, { size }) => sum + size, 0);
   if (bytes < largeDeletionBytes) return;

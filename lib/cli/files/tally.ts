@@ -1,5 +1,5 @@
 /** Collects the results of a command about many files: for `--json`, and for the exit code. */
-import { NoRoomError } from "../../client/ring_error.ts";
+import { NoSpaceError } from "../../client/ring_error.ts";
 import { namesText } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
 import type { Report } from "../../sync/report.ts";
@@ -13,8 +13,8 @@ export class Tally {
   readonly files: Record<string, unknown>[] = [];
   readonly failures: Failure[] = [];
   readonly #report: Report;
-  /** Each printed reason for a lack of room, with the further files that have failed for it. */
-  readonly #withoutRoom = new Map<string, string[]>();
+  /** Each printed reason for a lack of space, with the further files that have failed for it. */
+  readonly #withoutSpace = new Map<string, string[]>();
 
   constructor(report: Report) {
     this.#report = report;
@@ -30,20 +30,20 @@ export class Tally {
     this.#report.warn(start + this.#noteFailure(file, error).message);
   }
 
-  /** The same, but prints a lack of room only for the first file. {@linkcode reportRepeated} names the others. */
+  /** The same, but prints a lack of space only for the first file. {@linkcode reportRepeated} names the others. */
   failUpload(file: { readonly name?: string; readonly path: string }, error: unknown): void {
-    if (!(error instanceof NoRoomError)) return this.fail(file, error);
+    if (!(error instanceof NoSpaceError)) return this.fail(file, error);
     const { message } = this.#noteFailure(file, error);
-    const further = this.#withoutRoom.get(error.reason);
+    const further = this.#withoutSpace.get(error.reason);
     if (further !== undefined) return void further.push(file.name ?? file.path);
-    this.#withoutRoom.set(error.reason, []);
+    this.#withoutSpace.set(error.reason, []);
     this.#report.warn(message);
   }
 
   /** Prints one line for the files that {@linkcode failUpload} has left out. */
   reportRepeated(): void {
-    const names = [...this.#withoutRoom.values()].flat();
-    this.#withoutRoom.clear();
+    const names = [...this.#withoutSpace.values()].flat();
+    this.#withoutSpace.clear();
     if (names.length > 0) this.#report.warn(`No room for ${countText(names.length, "more file")}${namesText(names)}`);
   }
 

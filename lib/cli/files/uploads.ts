@@ -1,7 +1,7 @@
 /**
  * The words and the JSON of the commands that upload local files: `ring put`, `ring sync` and the restore of a backup.
  */
-import { ChangedError, NoRoomError } from "../../client/ring_error.ts";
+import { ChangedError, NoSpaceError } from "../../client/ring_error.ts";
 import type { PreviewFacts } from "../../protocol/change_list.ts";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import type { StatusAnswer, Verdict } from "../../protocol/requests.ts";
@@ -15,7 +15,7 @@ import {
 } from "../../sync/folder/excluded_files.ts";
 import type { LocalFiles } from "../../sync/folder/local_files.ts";
 import { findIgnoredLines } from "../../sync/folder/site_rule_files.ts";
-import { sendWhereRoom } from "../../sync/other_server.ts";
+import { sendWhereSpace } from "../../sync/other_server.ts";
 import { judge } from "../../sync/send/judge.ts";
 import { closeFolders, findUnmatched, planPrivate, withPasswords } from "../../sync/send/private_places.ts";
 import {
@@ -60,7 +60,7 @@ export class Uploads {
   readonly #deleted: string[] = [];
   #hasReplaced = false;
   #hasRingFailed = false;
-  #lacksRoom = false;
+  #lacksSpace = false;
   #isRefused = false;
   /** Set when no server can be reached, or the server forbids a file of a whole change. Other files are not tried. */
   #unreachable: Failure | undefined;
@@ -117,7 +117,7 @@ export class Uploads {
     await closeFolders(context, privateParts);
     const planned = withPasswords(steps, { files: this.#listed.files, isInBucket: tags !== undefined });
     using _ = context.outlastRestarts();
-    const results = sendWhereRoom(context, {
+    const results = sendWhereSpace(context, {
       steps: uploadsLast(planned),
       send: (steps) => send(context, steps, { ...options, mode, privateParts, report: context, showsProgress: true }),
     });
@@ -145,7 +145,7 @@ export class Uploads {
     const privateParts = await planPrivate(context, this.#listed);
     let [sha256, putCount]: [string | undefined, number] = [undefined, 0];
     using _ = context.outlastRestarts();
-    const results = sendWhereRoom(context, {
+    const results = sendWhereSpace(context, {
       steps: uploadsLast(steps),
       async *send(steps) {
         sha256 = yield* sendPreview(context, steps, { ...options, privateParts, report: context, showsProgress: true });
@@ -185,7 +185,7 @@ export class Uploads {
         this.#isRefused = doneCount === 0 && !this.canRetry;
       } else this.#unreachable = describeFailure(error);
     }
-    const advice = `Run the command again${this.#lacksRoom ? " when there is room" : ""}`;
+    const advice = `Run the command again${this.#lacksSpace ? " when there is room" : ""}`;
     this.#tally.reportRepeated();
     if (isWhole && this.canRetry) {
       const changed = doneCount === 0 ? "Nothing was changed" : `Only ${countText(doneCount, fileWords)} changed`;
@@ -225,7 +225,7 @@ export class Uploads {
 
   /** Reports that a file was not uploaded. */
   fail(error: unknown, file: { readonly name?: string; readonly path: string }): void {
-    this.#lacksRoom ||= error instanceof NoRoomError;
+    this.#lacksSpace ||= error instanceof NoSpaceError;
     this.#hasRingFailed ||= isOfRing(error);
     this.#tally.failUpload(file, error);
   }

@@ -28,7 +28,7 @@ import { flagsOfServer, withWhereabouts } from "../trash/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { describeFailure, failureJson } from "../failure.ts";
-import { confirmDeletion, lacksRoom } from "../files/delete.ts";
+import { confirmDeletion, lacksSpace } from "../files/delete.ts";
 import { printLastLines } from "../files/last_lines.ts";
 import { Tally } from "../files/tally.ts";
 import { atFlag, dryRunFlag, yesFlag } from "../flags/common_flags.ts";
@@ -436,7 +436,7 @@ function obstacleTo({ item, changed, lost, moved }: PlannedStep): RingError | un
   return new RingError("notFound", `${name} cannot come back: this server has no version of it from that time`);
 }
 
-/** Names the other servers after a version was not found: each drops versions by its own room. */
+/** Names the other servers after a version was not found: each drops versions by its own space. */
 async function suggestOtherServers(context: CommandContext): Promise<void> {
   const { id, members } = await context.status();
   const others = members.filter((member) => member.id !== id && member.status === "alive");
@@ -518,14 +518,14 @@ export async function carryOut(
       }
     }
   } catch (error) {
-    if (error instanceof Error && lacksRoom(error)) context.warn(fullText);
+    if (error instanceof Error && lacksSpace(error)) context.warn(fullText);
     throw error;
   }
   const hasChanged = counts.restored + counts.deleted > 0;
   if (hasChanged || steps.length === 0) context.print(summary({ ...counts, moved }));
   if (!hasChanged) {
     context.warn(
-      failures.some(lacksRoom)
+      failures.some(lacksSpace)
         ? fullText
         : "Nothing was changed. `ring log` shows all commands: `ring undo` and --at take their IDs",
     );

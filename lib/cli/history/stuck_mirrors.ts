@@ -1,4 +1,4 @@
-/** Finds the mirrors that may overwrite restored files: a restore frees room, and they then send what was refused. */
+/** Finds the mirrors that may overwrite restored files: a restore frees space, and they then send what was refused. */
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import type { ListedMirror } from "../../protocol/internal_files/mirror_list.ts";

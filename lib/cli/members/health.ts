@@ -58,7 +58,7 @@ export async function dismissProblem(client: RingClient, id: string): Promise<Pr
   return problem;
 }
 
-/** The room of each server, a line for each that does not have everything, and one for the least safe file. */
+/** The space of each server, a line for each that does not have everything, and one for the least safe file. */
 export function holdingLines({ servers, copies }: Health): string[] {
   const count = copies === undefined ? "unknown for" : `${copies} of`;
   return [

@@ -4,7 +4,7 @@ import { RingError } from "../../client/ring_error.ts";
 import {
   areEqual,
   compareMembers,
-  lacksRoom,
+  lacksSpace,
   type Standing,
   type Verdict,
   verifyMember,
@@ -174,7 +174,7 @@ export function findProblems(verdicts: readonly Verdict[], standings: readonly S
   return [
     ...verdicts.flatMap(verdictProblems),
     ...standings.flatMap((standing) => standingProblems(standing, { known, standings })),
-    ...(areEqual(standings.filter((one) => "status" in one && !lacksRoom(one))) ? [] : [
+    ...(areEqual(standings.filter((one) => "status" in one && !lacksSpace(one))) ? [] : [
       "The servers do not have the same files yet, and are copying them: run `ring verify` again " +
       "later, when no files are being uploaded",
     ]),
@@ -217,10 +217,10 @@ function standingProblems(
   if (!("status" in standing)) {
     return [`${address} no longer answers, so run \`ring verify\` again: ${standing.reason}`];
   }
-  if (lacksRoom(standing)) {
+  if (lacksSpace(standing)) {
     return [`The disk of ${address} is full, so it does not have all files: free some space`];
   }
-  const others = standings.filter((other) => !lacksRoom(other));
+  const others = standings.filter((other) => !lacksSpace(other));
   const compared = new Set(others.map(({ member }) => member.id));
   const problems = [];
   for (const other of standing.status.members) {

@@ -2,7 +2,7 @@
  * The stop of a server, as other programs see it: how long it may take, and whether it has begun.
  *
  * A server that has received a signal locks its data folder itself, in addition to `ring.lock`. Unlike a file, that
- * lock needs no room on the disk, and ends with the process.
+ * lock needs no space on the disk, and ends with the process.
  */
 import { ignoring } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";

@@ -72,7 +72,7 @@ async function reportOn(submission: Submission, { settings, context: { json }, l
   const about = { program: submission.name, seed: settings.seed };
   const tasks: TaskReport[] = [];
   try {
-    // The table has no room for a story, so it saves the time for shrinking.
+    // The table has no space for a story, so it saves the time for shrinking.
     for await (const result of gradeSubmission(submission, { ...settings, shrinks: json })) {
       const tellsStory = json && tasks.every(({ verdict }) => verdict === "holds");
       tasks.push(await reportOnTask(result, tellsStory ? links : undefined));

@@ -105,7 +105,7 @@ export class ThumbnailMaker {
     if (size === "screen" && isAnimated(start)) return none;
     const waitMs = this.#endedAt + endingMs - performance.now();
     if (waitMs > 0) await delay(waitMs);
-    const bytesMax = this.#running?.bytesMax ?? findRoom();
+    const bytesMax = this.#running?.bytesMax ?? findSpace();
     // The file is in memory twice: here, and in the memory of WebAssembly.
     if (bytesMax < photoBytes.min || photo.size > bytesMax / 3) return none;
     const bytes = await readRange(photo, { start: 0, end: photo.size });
@@ -162,6 +162,6 @@ function findBytesLeft(): number {
 }
 
 /** The memory that a new worker may use for a photo, in bytes: most of what the server has left. */
-function findRoom(): number {
+function findSpace(): number {
   return Math.min(0.85 * (findBytesLeft() - workerBytes), photoBytes.max);
 }

@@ -79,7 +79,7 @@ interface Rule {
 /** The rules of a site. */
 export class SiteHeaders {
   readonly #table = new PathTable<Rule>();
-  /** The rules with passwords, by `path` and by `written`. A single table would not have room for both. */
+  /** The rules with passwords, by `path` and by `written`. A single table would not have space for both. */
   readonly #protected = new PathTable<Rule>();
   readonly #protectedAsWritten = new PathTable<Rule>();
   /** The last results of `find`, by path. */

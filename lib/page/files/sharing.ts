@@ -58,7 +58,7 @@ const ownNameKey = "ring-own-name";
 /** By how many days a click extends a link. */
 const extensionDays = 30;
 
-/** How large a link may make a folder, in bytes. The first one that leaves room is the default. */
+/** How large a link may make a folder, in bytes. The first one that leaves space is the default. */
 const sizes = [10e9, 1e9, 100e9, 1e12, 10e12].map((
   bytes,
 ) => ([`${bytes}`, `until the folder has ${formatSize(bytes)}`] as const));
@@ -126,7 +126,7 @@ export async function openSharing(
   close.addEventListener("click", () => dialog.close());
   dialog.addEventListener("close", () => dialog.remove());
 
-  /** The choices for a new link take much room, so a button stands for them while there are links to see. */
+  /** The choices for a new link take much space, so a button stands for them while there are links to see. */
   function showForm(isShown: boolean): void {
     [form.hidden, another.hidden, list.hidden] = [!isShown, isShown, isShown];
     if (isShown) form.querySelector("input")?.focus();

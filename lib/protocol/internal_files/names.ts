@@ -52,7 +52,7 @@ const table = {
   /** Unfinished uploads to S3 (`lib/web/s3/uploads.ts`), and their parts. */
   uploads: { prefix: "_ring/uploads/", about: "bucket" },
   parts: { prefix: partsFolder, about: "upload" },
-  /** Resumable uploads (`lib/files/uploads/`): their claims of room, their bytes, and their results. */
+  /** Resumable uploads (`lib/files/uploads/`): their claims of space, their bytes, and their results. */
   claims: { prefix: "_ring/parts/open/", about: "ring" },
   uploadedBytes: { prefix: "_ring/parts/bytes/", about: "ring" },
   finishedUploads: { prefix: "_ring/parts/done/", about: "ring" },

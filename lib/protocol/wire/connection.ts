@@ -211,7 +211,7 @@ export class FrameConnection {
 
   /**
    * Queues bytes, which may not be changed afterwards. Frames that are queued in the same turn of the event loop are
-   * written together. The promise resolves when the queue has room for more: at once, unless the other side is slow.
+   * written together. The promise resolves when the queue has space for more: at once, unless the other side is slow.
    * The caller may ignore the promise, as a rejection does not count as unhandled. If more than `sendQueueBytesMax`
    * bytes are queued, the connection is closed.
    *
@@ -399,8 +399,8 @@ const done = Promise.resolve();
  * process by themselves. All of them are encoded at once, which takes a fraction of the time of encoding each at
  * another moment.
  *
- * The queue is bounded: above `sendHighWaterBytes`, the promise of `send` resolves only when there is room again. Above
- * `sendQueueBytesMax` the connection is closed.
+ * The queue is bounded: above `sendHighWaterBytes`, the promise of `send` resolves only when there is space again.
+ * Above `sendQueueBytesMax` the connection is closed.
  */
 export class SendQueue {
   readonly #stream: ByteStream;
@@ -422,7 +422,7 @@ export class SendQueue {
   #failure: ConnectionError | undefined;
 
   /** Settled when the queue has shrunk to the high-water mark. */
-  #roomy: PromiseWithResolvers<void> | undefined;
+  #hasSpace: PromiseWithResolvers<void> | undefined;
   /** Settled when the queue is empty. */
   #empty: PromiseWithResolvers<void> | undefined;
   /** Bodies that are queued or being written. */
@@ -453,7 +453,7 @@ export class SendQueue {
     return this.#pumping ? 0 : now - this.#pumpedAt;
   }
 
-  /** Queues bytes, which may not be changed afterwards. Resolves when there is room for more. */
+  /** Queues bytes, which may not be changed afterwards. Resolves when there is space for more. */
   send(pieces: readonly Uint8Array[]): Promise<void> {
     if (this.#failure !== undefined) return rejected(this.#failure);
     if (this.#waiting.length > 0) pieces = [...this.#takeWaiting(), ...pieces];
@@ -471,8 +471,8 @@ export class SendQueue {
     this.#items.push(...pieces);
     this.#start();
     if (this.#bytes <= sendHighWaterBytes) return done;
-    this.#roomy ??= deferred();
-    return this.#roomy.promise;
+    this.#hasSpace ??= deferred();
+    return this.#hasSpace.promise;
   }
 
   /** Queues a message with the next one, or after {@linkcode laterMs}. */
@@ -517,7 +517,7 @@ export class SendQueue {
     this.#waiting = [];
     this.#items = [];
     this.#bytes = 0;
-    this.#roomy?.reject(error);
+    this.#hasSpace?.reject(error);
     this.#empty?.reject(error);
     for (const body of this.#bodies) body.sent.reject(error);
     this.#bodies.clear();
@@ -577,8 +577,8 @@ export class SendQueue {
     if (this.#failure !== undefined) return;
     this.#bytes -= bytes.length;
     if (this.#bytes > sendHighWaterBytes) return;
-    this.#roomy?.resolve();
-    this.#roomy = undefined;
+    this.#hasSpace?.resolve();
+    this.#hasSpace = undefined;
   }
 
   async #writeBody(body: BodyItem): Promise<void> {

@@ -108,7 +108,7 @@ export class Broadcast {
 
   /**
    * Whether it is certain that no server has stored it, or will store it. This is uncertain while a member is dead, and
-   * after a second attempt: then a copy may still reach a server that returns and has room by then.
+   * after a second attempt: then a copy may still reach a server that returns and has space by then.
    */
   get isNowhere(): boolean {
     const { self, membership } = this.#parts;

@@ -85,7 +85,7 @@ export function isLive(member: Pick<Member, "status">): boolean {
 /**
  * Negative if `a` is dropped from a full list before `b`. The order is the same on all servers, so that they drop the
  * same members. If the status is the same, the longest position is dropped first: that member was inserted last, into
- * the narrowest gap, and makes room there.
+ * the narrowest gap, and makes space there.
  */
 function compareDrop(a: Member, b: Member): number {
   const rank = ({ status }: Member) => isLive({ status }) ? dropOrder.length : dropOrder.indexOf(status);
@@ -225,7 +225,7 @@ export class Membership {
     let changed = false;
     for (const record of records) {
       const known = this.#records.get(record.id);
-      if (known === undefined && !this.#makeRoomFor(record)) continue;
+      if (known === undefined && !this.#makeSpaceFor(record)) continue;
       const merged = known === undefined ? record : mergeMember(known, record);
       if (merged === known) continue;
       const mayHaveRestarted = known !== undefined && isLive(known) && merged.status === "joining";
@@ -245,12 +245,12 @@ export class Membership {
     return changed;
   }
 
-  /** Whether there is no room for another member. */
+  /** Whether there is no space for another member. */
   get isFull(): boolean {
     return this.#records.size >= membersMax && this.#nextDropped === undefined;
   }
 
-  /** The member that the next newcomer will replace; absent if there is room, or all are live. */
+  /** The member that the next newcomer will replace; absent if there is space, or all are live. */
   get #nextDropped(): Member | undefined {
     if (this.#records.size < membersMax) return undefined;
     let dropped: Member | undefined;
@@ -261,8 +261,8 @@ export class Membership {
     return dropped;
   }
 
-  /** Drops another member if the list is full; returns whether there is room for `record` then. */
-  #makeRoomFor(record: Member): boolean {
+  /** Drops another member if the list is full; returns whether there is space for `record` then. */
+  #makeSpaceFor(record: Member): boolean {
     if (this.#records.size < membersMax) return true;
     const dropped = this.#nextDropped;
     if (dropped === undefined || compareDrop(record, dropped) < 0) return false;

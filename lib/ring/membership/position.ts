@@ -1,5 +1,5 @@
 /**
- * Positions: where a member is on the circle, as text, with room for another one between any two.
+ * Positions: where a member is on the circle, as text, with space for another one between any two.
  *
  * A position is a fraction of the circle in hexadecimal digits, so text order is the order on the circle ("fractional
  * indexing"). The position of a newcomer between two others is computed from its id. So if two servers insert newcomers

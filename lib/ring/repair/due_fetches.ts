@@ -44,7 +44,7 @@ export class DueFetches {
     return due.has(name) && (isAlone || membership.self?.status === "alive" || this.#missing.has(name));
   }
 
-  /** Whether the last fetch of a due file has failed, other than for lack of room. */
+  /** Whether the last fetch of a due file has failed, other than for lack of space. */
   get hasMissing(): boolean {
     return this.#missing.values().some((name) => this.#parts.due.has(name));
   }

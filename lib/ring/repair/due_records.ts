@@ -37,7 +37,7 @@ export interface DueEntry {
 /** The due records on disk. A `save` has only the entries that have changed. */
 export interface SavedDue {
   readonly entries: readonly DueEntry[];
-  /** Not empty if the host had no room for all entries: the members whose lists have the omitted ones. */
+  /** Not empty if the host had no space for all entries: the members whose lists have the omitted ones. */
   readonly omittedAt: readonly MemberId[];
 }
 

@@ -161,7 +161,7 @@ export class FirstFiles {
     if (this.#changes.size > changesMax) this.#changes.delete(oldest);
   }
 
-  /** Notes that a write has arrived, whether or not there was room for it. */
+  /** Notes that a write has arrived, whether or not there was space for it. */
   noteArrival({ name, sha256 }: FileRecord): void {
     const change = name === changeName ? this.#changes.get(sha256) : undefined;
     if (change !== undefined) change.expectedUntil = -Infinity;

@@ -18,7 +18,7 @@ import {
   StoreFailedError,
 } from "../../storage/store.ts";
 import type { ServedFolder } from "../buckets/served_folder.ts";
-import { describeProtection, refusalForLack } from "../driver/room_refusals.ts";
+import { describeProtection, refusalForLack } from "../driver/space_refusals.ts";
 import { askOn } from "../peers/dialler.ts";
 import type { ServerBackend } from "./backend.ts";
 import type { FolderParts } from "./folders.ts";
@@ -80,7 +80,7 @@ export class RingFiles implements ServedFolder {
     }
   }
 
-  /** The core knows only that no server had room. */
+  /** The core knows only that no server had space. */
   #explain(answered: Answered): Answered {
     const error = answered.answer.status === 507 ? describeProtection(this.#options.driver) : undefined;
     return error === undefined ? answered : { answer: { ...answered.answer, error } };
@@ -91,7 +91,7 @@ export class RingFiles implements ServedFolder {
     // `request` refuses a small file early enough.
     const conflict = size > inlineBytesMax ? this.#conflict(name, options) : undefined;
     if (conflict !== undefined) return conflict;
-    const lack = driver.read((store) => store.lacksRoomFor(name, size, options));
+    const lack = driver.read((store) => store.lacksSpaceFor(name, size, options));
     if (lack !== undefined) {
       activity.refusals.note("room");
       return refusalForLack(lack, driver);

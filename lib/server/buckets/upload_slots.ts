@@ -8,7 +8,7 @@ import { partBytesOf } from "../../protocol/internal_files/mount.ts";
 /** How many bytes of large uploads to buckets a server has in memory. */
 const uploadBytesMax = 128 * 1024 ** 2;
 
-/** The room that a small upload takes, in bytes: each needs a connection, too. */
+/** The space that a small upload takes, in bytes: each needs a connection, too. */
 const smallUploadBytes = uploadBytesMax / 16;
 
 /** How long an upload waits for its turn, in milliseconds: less than a client may take to send the next bytes. */
@@ -30,13 +30,13 @@ interface Waiting {
   readonly start: () => void;
 }
 
-/** The room for the uploads of one server. */
+/** The space for the uploads of one server. */
 export class UploadSlots {
   #free = uploadBytesMax;
   readonly #waiting = new Set<Waiting>();
 
   /**
-   * Waits until there is room for an upload of `size` bytes. Returns a function to call at its end.
+   * Waits until there is space for an upload of `size` bytes. Returns a function to call at its end.
    *
    * @throws {MountError} If that takes too long. And what `meanwhile` throws.
    */

@@ -77,7 +77,7 @@ export class KnownFiles {
     return (hasFailed || this.#node.isOutOfReach(name)) && this.lacksBody(name);
   }
 
-  /** Notes whether another server has sent a due file for which there is no room here. */
+  /** Notes whether another server has sent a due file for which there is no space here. */
   notePassOn(name: string, { isSent }: { readonly isSent: boolean }): void {
     const list = this.#node.listDigest;
     if (this.#failed.list !== list) this.#failed = { list, names: new Set() };

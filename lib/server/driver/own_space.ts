@@ -3,42 +3,42 @@ import type { RecordWrite } from "../../ring/step.ts";
 import type { Store } from "../../storage/store.ts";
 import type { Driver } from "./driver.ts";
 
-/** How many names without room are remembered. The next pull finds the others again. */
-const namesWithoutRoomMax = 1000;
+/** How many names without space are remembered. The next pull finds the others again. */
+const namesWithoutSpaceMax = 1000;
 
 /** The disk space of one server. */
 export class OwnSpace {
-  /** How many records this server could not store for lack of room. */
+  /** How many records this server could not store for lack of space. */
   unstoredWrites = 0;
   readonly #driver: Driver;
   readonly #store: Store;
-  /** Some names for whose records there was no room, and that have not been stored since. */
-  readonly #withoutRoom = new Set<string>();
+  /** Some names for whose records there was no space, and that have not been stored since. */
+  readonly #withoutSpace = new Set<string>();
 
   constructor(driver: Driver, store: Store) {
     this.#driver = driver;
     this.#store = store;
   }
 
-  /** Whether there is no room here: for new files, or for a file that other servers have. */
+  /** Whether there is no space here: for new files, or for a file that other servers have. */
   get isFull(): boolean {
-    if (this.#withoutRoom.size > 0 && this.#driver.node.isCurrent) this.#withoutRoom.clear();
-    if (this.#withoutRoom.size === 0) this.#driver.reserve.isHoldingBack = false;
-    // Asks the store first: only then does it check whether there is room again.
-    return this.#store.isFull || this.#withoutRoom.size > 0;
+    if (this.#withoutSpace.size > 0 && this.#driver.node.isCurrent) this.#withoutSpace.clear();
+    if (this.#withoutSpace.size === 0) this.#driver.reserve.isHoldingBack = false;
+    // Asks the store first: only then does it check whether there is space again.
+    return this.#store.isFull || this.#withoutSpace.size > 0;
   }
 
-  /** Notes that there was no room for a file that others may have, so that STATUS shows why this server lacks it. */
+  /** Notes that there was no space for a file that others may have, so that STATUS shows why this server lacks it. */
   noteLack({ record, body }: RecordWrite): void {
     if (this.#driver.node.isFirstFile(record.name)) this.#driver.dueBodies.keep(record, body);
-    if (this.#withoutRoom.size < namesWithoutRoomMax) this.#withoutRoom.add(record.name);
+    if (this.#withoutSpace.size < namesWithoutSpaceMax) this.#withoutSpace.add(record.name);
     this.unstoredWrites++;
     this.report(true);
   }
 
-  /** Notes that a record has found room. The server may stay behind for another reason, such as a lost file. */
-  noteRoom(name: string): void {
-    this.#withoutRoom.delete(name);
+  /** Notes that a record has found space. The server may stay behind for another reason, such as a lost file. */
+  noteSpace(name: string): void {
+    this.#withoutSpace.delete(name);
   }
 
   /** Tells the core when the disk is full, and when it is not any more. */

@@ -1,7 +1,7 @@
 /**
- * The reserve of the site: room that a server for visitors keeps free for the next deploy. It refuses the copies of
- * private files that would take this room, if enough other servers have them (`RecordWrite.isSpare`). Such a file is
- * lacking here, as on a full disk. Older versions count as free room, so the reserve itself evicts nothing.
+ * The reserve of the site: space that a server for visitors keeps free for the next deploy. It refuses the copies of
+ * private files that would take this space, if enough other servers have them (`RecordWrite.isSpare`). Such a file is
+ * lacking here, as on a full disk. Older versions count as free space, so the reserve itself evicts nothing.
  */
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import type { Store } from "../../storage/store.ts";
@@ -64,7 +64,7 @@ export class SiteReserve {
     const needed = reserve + this.#pendingBytes;
     const fitsDisk = (store.bytesLeft ?? Infinity) >= needed + (isOnDisk ? 0 : bytes) ||
       !records.some((record) => store.bringsContent(record));
-    const fits = fitsDisk && store.hasRoomFor({ files: 0, bytes: needed + bytes });
+    const fits = fitsDisk && store.hasSpaceFor({ files: 0, bytes: needed + bytes });
     this.isHoldingBack ||= !fits;
     return fits;
   }

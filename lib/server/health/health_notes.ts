@@ -2,7 +2,7 @@
  * The facts about its health that a server keeps over a restart, in the file `health.json` of its data directory.
  *
  * They are not in the database, which may be what is damaged, nor in the ring, which a server with a wrong clock cannot
- * write to. On a full disk they stay in memory until there is room.
+ * write to. On a full disk they stay in memory until there is space.
  */
 import {
   listOf,

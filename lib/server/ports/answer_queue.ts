@@ -41,7 +41,7 @@ export class AnswerQueue {
   #sent: Promise<void> = Promise.resolve();
   #due = 0;
   #openBodies = 0;
-  /** Lets `add` check again whether there is room. */
+  /** Lets `add` check again whether there is space. */
   #wake: () => void = () => {};
 
   constructor(connection: FrameConnection, options: AnswerQueueOptions = {}) {

@@ -1,5 +1,5 @@
 /**
- * Counts and logs the older versions that were dropped before their time, because files needed the room.
+ * Counts and logs the older versions that were dropped before their time, because files needed the space.
  * A server at its limit drops some again and again, so the lines are summed up.
  */
 import type { DroppedEarly } from "../../protocol/requests.ts";
@@ -13,13 +13,13 @@ const logPauseMs = 60_000;
 
 const log = logger("server");
 
-/** The versions that a store has dropped for room since it was opened; `undefined` if there are none. */
+/** The versions that a store has dropped for space since it was opened; `undefined` if there are none. */
 export function droppedEarlyIn({ removals }: Pick<Store, "removals">): DroppedEarly | undefined {
   const count = removals.countOf("room");
   return count.versions === 0 ? undefined : { ...count, namesDeleted: true };
 }
 
-/** Logs the versions that one store drops for room. */
+/** Logs the versions that one store drops for space. */
 export class DroppedLog implements Job {
   readonly purpose = "log the dropped versions";
   readonly pauseMs = logPauseMs;

@@ -46,7 +46,7 @@ export interface Answering {
   /** The state of the server at that time. */
   readonly knew: Knowledge;
   readonly answer: FileAnswer;
-  /** Whether the body comes from another server, as there is no room for it here. */
+  /** Whether the body comes from another server, as there is no space for it here. */
   readonly isPassedOn: boolean;
   /** The process that answers. */
   readonly process: Process;

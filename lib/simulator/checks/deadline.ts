@@ -7,7 +7,7 @@
  * meanwhile.
  *
  * `service`: an undisturbed server answers in time, and without an error. This is checked only while nothing was ever
- * interrupted: the network was good, no server was paused, and every disk had room. Servers may have died, left and
+ * interrupted: the network was good, no server was paused, and every disk had space. Servers may have died, left and
  * joined.
  */
 import { isLive, type MemberId } from "../../ring/membership/member.ts";

@@ -2,14 +2,14 @@
  * Checks that a server never goes back behind a first file that it has heard of: not alone, not on a full disk, and not
  * after a restart. These checks see only messages, disks and answers. They never ask a core whether it is ready.
  *
- * A server has heard of a record if it was live when the write was acknowledged, whether or not it had room. It also has
- * if the record was in a list of which it has received each page in time, and a quiet moment has followed.
+ * A server has heard of a record if it was live when the write was acknowledged, whether or not it had space. It also
+ * has if the record was in a list of which it has received each page in time, and a quiet moment has followed.
  *
  * - `heard`: it answers with that record or a newer one, or with 503. It says 404 only for a deletion, or while it has
  *   not learnt the outcome of the write. Until then it also keeps a `_headers` that the write has deleted.
  * - `waits`: after such lists from all members, it answers at once if its disk has the newest record.
  * - `whole`: in an undisturbed ring, no server shows a change that was refused everywhere.
- * - `refusals`: no write fails because a server keeps its room for the site.
+ * - `refusals`: no write fails because a server keeps its space for the site.
  */
 import { changeName, type FileRecord } from "../../ring/file_record.ts";
 import { isLive, type MemberId } from "../../ring/membership/member.ts";
@@ -157,7 +157,7 @@ export class HeardRecords {
     }
     if (status !== 507) return;
     if (ask.type === "CHANGE") this.#ifUndisturbed(() => this.#refused.add(this.#changes.get(ask.list.sha256) ?? ""));
-    // Only the creator has a large body at first, and it may have had no room for that.
+    // Only the creator has a large body at first, and it may have had no space for that.
     if (ask.type === "PUT" && ask.body === undefined) return;
     if (!disks.some(({ keepsReserve, isFull }) => keepsReserve && !isFull)) return;
     // A disk may have been freed at this very moment.

@@ -60,7 +60,7 @@ export class History {
   readonly #damaged = new Set<Stamp>();
   readonly #answered = new Set<Stamp>();
   /**
-   * Writes that were answered 507 (no server has room): the time of the answer, and the servers that were live then.
+   * Writes that were answered 507 (no server has space): the time of the answer, and the servers that were live then.
    */
   readonly #refused = new Map<Stamp, { readonly at: number; readonly live: ReadonlySet<Disk> }>();
   /** The stamps of the writes in each FORWARD, by the ID of its circle. */
@@ -138,7 +138,7 @@ export class History {
     return record.stamp >= write.stamp && (record.deleted === true || disk.hasBody(record.sha256));
   }
 
-  /** Notes that there was no room for a record. */
+  /** Notes that there was no space for a record. */
   handleFull(disk: Disk, { stamp }: FileRecord): void {
     this.#noteFailed(disk, stamp);
   }
@@ -182,7 +182,7 @@ export class History {
   }
 
   /**
-   * Checks that no server stores a write after a client got the answer 507 (no server has room) for it. A server that
+   * Checks that no server stores a write after a client got the answer 507 (no server has space) for it. A server that
    * has joined since may still get it, and the others may get it from there.
    */
   assertNotRefused({ name: server, disk, process }: Server, { name, stamp }: FileRecord): void {
@@ -197,7 +197,7 @@ export class History {
     this.#refused.delete(stamp);
   }
 
-  /** Checks an answer that no server has room for a file: no server may have it, not even one that has died. */
+  /** Checks an answer that no server has space for a file: no server may have it, not even one that has died. */
   assertNowhere(server: Server, { ask, askedAt, process }: Answering): void {
     // If there are several empty files of one name, it is unknown which one was refused.
     if (ask.type !== "PUT" || ask.size === 0) return;

@@ -16,7 +16,7 @@ import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { isSha256 } from "../body.ts";
 import { ifFound, namesIn } from "../system/data_directory.ts";
-import { ifRoom, isTooManyOpenFiles, isUnreadable } from "../system/disk_error.ts";
+import { ifSpace, isTooManyOpenFiles, isUnreadable } from "../system/disk_error.ts";
 
 /** The size of a block, in bytes. The last block of a body may be shorter. Part of the format. */
 export const blockBytes = 16 * 1024;
@@ -72,12 +72,12 @@ export class ChecksumFiles {
     return undefined;
   }
 
-  /** Stores the checksums of a body. Without room or a free handle, leaves that to the next scrub. */
+  /** Stores the checksums of a body. Without space or a free handle, leaves that to the next scrub. */
   write(sha256: string, summer: BlockSummer): void {
     const path = this.#pathOf(sha256);
     const write = () => (Deno.writeFileSync(path, summer.encode(sha256)), true);
     try {
-      ifRoom("write the checksums of a body", () => {
+      ifSpace("write the checksums of a body", () => {
         // Makes a new file, as readers may have the old one open.
         this.remove(sha256);
         if (ifFound(write)) return;

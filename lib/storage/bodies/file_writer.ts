@@ -19,14 +19,14 @@ export const flushBytes = 8 * 1024 * 1024;
 /** Options of {@linkcode FileWriter}. */
 export interface FileWriterOptions extends NewBody {
   readonly path: string;
-  /** Yields each time that a write to the disk should be tried (`Room.attempts`). */
+  /** Yields each time that a write to the disk should be tried (`Eviction.attempts`). */
   readonly attempts: (writer: FileWriter) => IteratorObject<void>;
   /** Renames the complete file to its hash. */
   readonly keep: (sha256: string, summer: BlockSummer) => Promise<void>;
   /** The memory in which bytes are gathered. Without it, they are written as they come. */
   readonly spareChunks: SpareChunks | undefined;
   readonly onClose: () => void;
-  /** Called when a file with some bytes was removed, so that the disk has more room. */
+  /** Called when a file with some bytes was removed, so that the disk has more space. */
   readonly onDiscard?: () => void;
   readonly openWritten: () => WrittenBody;
 }
@@ -43,7 +43,7 @@ export class FileWriter implements BodyWriter {
   readonly #hash = createHash("sha256");
   readonly #summer = new BlockSummer();
   readonly #flusher: Flusher;
-  /** The gathered bytes, which follow those in the file, and room for more. */
+  /** The gathered bytes, which follow those in the file, and space for more. */
   #chunk: Uint8Array | undefined;
   #gatheredBytes = 0;
   #writtenBytes = 0;
@@ -72,8 +72,8 @@ export class FileWriter implements BodyWriter {
   }
 
   async write(bytes: Uint8Array): Promise<void> {
-    const hasRoom = this.#isOpen && !this.#options.attempts(this).next().done;
-    if (!hasRoom) throw this.#fail(fullError("write a body"));
+    const hasSpace = this.#isOpen && !this.#options.attempts(this).next().done;
+    if (!hasSpace) throw this.#fail(fullError("write a body"));
     const chunk = this.#chunk ??= this.#options.spareChunks?.take();
     if (chunk === undefined) return await this.#writeAll(bytes);
     for (let rest = bytes; rest.length > 0;) {
@@ -105,7 +105,7 @@ export class FileWriter implements BodyWriter {
       const sha256 = this.#hash.digest("hex");
       // If the body exists already, it is replaced by the same bytes.
       if (sha256 !== emptySha256) {
-        await this.#withRoom(() => this.#options.keep(sha256, this.#summer));
+        await this.#withSpace(() => this.#options.keep(sha256, this.#summer));
         if (!this.#isOpen) throw new Error("Closed during the sync of its directory");
         this.#isKept = true;
       }
@@ -149,7 +149,7 @@ export class FileWriter implements BodyWriter {
   async #append(bytes: Uint8Array): Promise<void> {
     try {
       for (let offset = 0; offset < bytes.length;) {
-        offset += await this.#withRoom(() => this.#file.write(bytes.subarray(offset)));
+        offset += await this.#withSpace(() => this.#file.write(bytes.subarray(offset)));
       }
     } catch (error) {
       throw this.#fail(error);
@@ -157,7 +157,7 @@ export class FileWriter implements BodyWriter {
   }
 
   /** Returns the result of `step`. Repeats `step` while the disk is full, and the store frees some space. */
-  async #withRoom<Result>(step: () => Result | Promise<Result>): Promise<Result> {
+  async #withSpace<Result>(step: () => Result | Promise<Result>): Promise<Result> {
     let failure: unknown;
     for (const _ of this.#options.attempts(this)) {
       try {

@@ -8,11 +8,11 @@
 import { Buffer } from "node:buffer";
 import { crc32 } from "node:zlib";
 import { ifFound, makeDirectory, namesIn } from "../system/data_directory.ts";
-import { ifRoom } from "../system/disk_error.ts";
+import { ifSpace } from "../system/disk_error.ts";
 import { type ThumbnailSize, thumbnailSizes, type ThumbnailStore } from "../store.ts";
 
-/** Thumbnails are stored only while the disk has this much room for files, in bytes. */
-const roomBytesMin = 64 * 1024 * 1024;
+/** Thumbnails are stored only while the disk has this much space for files, in bytes. */
+const spaceBytesMin = 64 * 1024 * 1024;
 
 /** The store that the thumbnails belong to. */
 export interface ThumbnailFilesOptions {
@@ -53,9 +53,9 @@ export class ThumbnailFiles implements ThumbnailStore {
 
   put(sha256: string, { size, thumbnail }: { size: ThumbnailSize; thumbnail: Uint8Array }): boolean {
     const { hasBody, bytesLeft } = this.#store;
-    if (!hasBody(sha256) || (bytesLeft() ?? Infinity) < roomBytesMin) return false;
+    if (!hasBody(sha256) || (bytesLeft() ?? Infinity) < spaceBytesMin) return false;
     this.#mayHaveAny = true;
-    return ifRoom("store a small picture", () => {
+    return ifSpace("store a small picture", () => {
       makeDirectory(this.#directory);
       const bytes = Buffer.concat([thumbnail, checkOf(thumbnail)]);
       this.#changing(this.#pathOf(sha256, size), (path) => Deno.writeFileSync(path, bytes));
@@ -70,7 +70,7 @@ export class ThumbnailFiles implements ThumbnailStore {
     }
   }
 
-  /** Removes all thumbnails, to make room for files. */
+  /** Removes all thumbnails, to make space for files. */
   clear(): void {
     if (this.#mayHaveAny) this.#sweep(() => false);
   }

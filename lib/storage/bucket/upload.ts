@@ -61,7 +61,7 @@ export class Upload {
     return new Upload(client, { id, common, stop });
   }
 
-  /** Sends the next part. Returns when there is room for another. */
+  /** Sends the next part. Returns when there is space for another. */
   async send(body: Body): Promise<void> {
     await this.#add((call) =>
       this.#client.ask({ ...call, body, answerMs: storeMs }, async (answer) => {

@@ -20,7 +20,7 @@ interface ChangeLogOptions {
   /** Whether the store keeps versions. Without them, it has no log. */
   readonly isKept: boolean;
   /** The limit of the log, while it takes so many bytes. */
-  readonly room: (logBytes: number) => LogSize;
+  readonly space: (logBytes: number) => LogSize;
 }
 
 /** The log of one store. Every write needs a transaction of the caller. */
@@ -43,18 +43,18 @@ export class ChangeLog {
     if (this.#options.isKept && hasVersions(record.name)) this.table.remove(record);
   }
 
-  /** Removes up to `limit` entries of the log that are too old, or have no room. Returns whether there may be more. */
+  /** Removes up to `limit` entries of the log that are too old, or have no space. Returns whether there may be more. */
   trim(limit: number): boolean {
     return this.table.trim({
       limit,
       oldest: this.#options.expiry.oldest,
-      room: this.#options.room(this.table.size.bytes),
+      space: this.#options.space(this.table.size.bytes),
     });
   }
 
-  /** Whether the log takes too much room. */
+  /** Whether the log takes too much space. */
   get isOver(): boolean {
-    return this.table.isOver(this.#options.room(this.table.size.bytes));
+    return this.table.isOver(this.#options.space(this.table.size.bytes));
   }
 
   /** See {@linkcode Store.history}. */

@@ -17,7 +17,7 @@ import { bytesOfName, formatLogCursor, type LogSize, readLogCursor } from "../ve
 /** The bytes of an entry besides its name. */
 const entryBytes = 64;
 
-/** A log that has exceeded its room is cut to this part of it. So this happens rarely. */
+/** A log that has exceeded its space is cut to this part of it. So this happens rarely. */
 const trimmedTo = 0.95;
 
 /** An entry of the log: a write. */
@@ -110,17 +110,17 @@ export class LogTable {
    * Removes up to `limit` of the oldest entries: those before the time `oldest`, and those without `room`. Returns
    * whether there may be more to remove.
    */
-  trim({ limit, oldest, room }: { limit: number; oldest: number; room: LogSize }): boolean {
-    const share = this.isOver(room) ? trimmedTo : 1;
+  trim({ limit, oldest, space }: { limit: number; oldest: number; space: LogSize }): boolean {
+    const share = this.isOver(space) ? trimmedTo : 1;
     const isGone = ({ stamp }: LogEntry) => stampMillis(stamp) < oldest || stamp <= this.#cut;
     const [first] = this.after("", 1).entries;
     // The size may have counted entries that were removed while the log was read.
     if (first === undefined) this.#size = { entries: 0, bytes: 0 };
-    if (first === undefined || (!isGone(first) && !this.isOver(room))) return false;
+    if (first === undefined || (!isGone(first) && !this.isOver(space))) return false;
     let count = 0;
     for (const entry of this.after("", limit).entries) {
       if (!isGone(entry)) {
-        if (!this.isOver(room, share)) break;
+        if (!this.isOver(space, share)) break;
         // All entries of a change have one stamp, so they end together.
         this.#remove.run(this.#cut, "");
         this.#add.run(entry.stamp, "");

@@ -4,7 +4,7 @@
  *
  * - The reserve grows first, by as much as the log (`disk_space.ts`). So the log can be copied even if the disk fills
  *   up.
- * - Both take only a small part of the room that the disk and the quota have left.
+ * - Both take only a small part of the space that the disk and the quota have left.
  * - Writes wait for each copy. So the log stays short on a slow disk.
  * - After the last files, the log and the reserve get their usual sizes again.
  */
@@ -18,8 +18,8 @@ export const stepBytes = 8 * 1024 * 1024;
 /** The most bytes that are added to the log. */
 export const extraBytesMax = 120 * 1024 * 1024;
 
-/** The part of the room that is left which the log may take. The reserve takes as much. */
-const roomShare = 1 / 20;
+/** The part of the space that is left which the log may take. The reserve takes as much. */
+const spaceShare = 1 / 20;
 
 /** The log grows if the disk has synced a copy within the first time, and shrinks after the second; in milliseconds. */
 const syncMs = { quick: 1000, slow: 2000 };
@@ -34,13 +34,13 @@ export interface LogCopy {
   readonly tookMs: number;
   readonly databaseBytes: number;
   /** The bytes that the disk and the quota have left. */
-  readonly roomBytes: number;
+  readonly spaceBytes: number;
 }
 
 /** How many bytes to add to the log after a copy that has followed another one within `restMs`. */
-export function nextExtraBytes({ extraBytes, tookMs, databaseBytes, roomBytes }: LogCopy): number {
+export function nextExtraBytes({ extraBytes, tookMs, databaseBytes, spaceBytes }: LogCopy): number {
   const change = tookMs < syncMs.quick ? stepBytes : tookMs > syncMs.slow ? -stepBytes : 0;
-  const bytes = Math.min(extraBytes + change, extraBytesMax, databaseBytes / 2, roomShare * roomBytes);
+  const bytes = Math.min(extraBytes + change, extraBytesMax, databaseBytes / 2, spaceShare * spaceBytes);
   return Math.max(0, bytes - bytes % stepBytes);
 }
 
@@ -79,7 +79,7 @@ export class LongLog implements Disposable {
         extraBytes: log.extraBytes,
         tookMs: now() - copiedAt,
         databaseBytes: log.databaseBytes,
-        roomBytes: Math.min(space.bytesLeft ?? 0, quotaLeft()),
+        spaceBytes: Math.min(space.bytesLeft ?? 0, quotaLeft()),
       })
     );
   }

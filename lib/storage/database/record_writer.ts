@@ -1,7 +1,7 @@
 /**
  * Writes records, the versions that they replace, and the totals of a store, in one transaction.
  *
- * The store itself checks whether the disk has room, and makes the transactions durable.
+ * The store itself checks whether the disk has space, and makes the transactions durable.
  */
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
@@ -49,7 +49,7 @@ export interface RecordWriterOptions {
 export interface WriteOptions {
   /** Whether the disk is full: writes that bring content are refused ({@linkcode RecordWriter.bringsContent}). */
   readonly isFull: boolean;
-  /** Whether the records belong to a change that is already committed. Then bodies, room and quota are not checked. */
+  /** Whether the records belong to a change that is already committed. Then bodies, space and quota are not checked. */
   readonly isDecided?: boolean;
 }
 
@@ -115,8 +115,8 @@ export class RecordWriter {
     return stored?.stamp === record.stamp && (keptBody(record) === undefined || this.#hasBody(record));
   }
 
-  /** Whether a record gives room back: it is part of a purge, or deletes a file that does not become a version. */
-  makesRoom(record: FileRecord): boolean {
+  /** Whether a record gives space back: it is part of a purge, or deletes a file that does not become a version. */
+  freesSpace(record: FileRecord): boolean {
     const { records, versions } = this.#options;
     if (!record.deleted) return purgedBy(record) !== undefined;
     const previous = storedIn(records.find(record.name))?.record;
@@ -201,7 +201,7 @@ export class RecordWriter {
       previous,
       findDropped: (record) => dormant.find(record),
       hasBody: (record) => isDecided || this.#hasBody(record),
-      hasRoomFor: (growth) =>
+      hasSpaceFor: (growth) =>
         isDecided || (!isRefused && (isOutsideQuota(write.record) || quota.accepts(changes.totals, growth))),
     });
     if (isStaged(name)) {

@@ -73,7 +73,7 @@ const databaseBytesMin = 512;
 /** The most memory for cached pages, in KiB. */
 const cacheKiBMax = 8 * 1024;
 
-/** The most bytes of the log while the disk has room. SQLite truncates a longer log when it restarts it. */
+/** The most bytes of the log while the disk has space. SQLite truncates a longer log when it restarts it. */
 export const logBytesMax = 8 * 1024 * 1024;
 
 const synchronousNormal = 1;

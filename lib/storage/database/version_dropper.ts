@@ -5,7 +5,7 @@
 import { Turns } from "../../runtime/turn.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { BodyCleaner } from "../body.ts";
-import { attempt, ifRoom } from "../system/disk_error.ts";
+import { attempt, ifSpace } from "../system/disk_error.ts";
 import type { DiskSpace } from "../space/disk_space.ts";
 import { sizeWith } from "./log_table.ts";
 import type { RecordWriter } from "./record_writer.ts";
@@ -48,7 +48,7 @@ export class VersionDropper {
     this.#sync = parts.sync;
   }
 
-  /** Drops versions that were chosen to make room. Their large bodies go with the next sync. */
+  /** Drops versions that were chosen to make space. Their large bodies go with the next sync. */
   drop(chosen: readonly Droppable[]): void {
     // Small transactions fit into the reserve.
     for (let first = 0; first < chosen.length; first += dropStep) {
@@ -61,15 +61,15 @@ export class VersionDropper {
     }
   }
 
-  /** Drops versions on a full disk, or else entries of the log that have no room. Returns whether there were any. */
-  dropForRoom(chosen: readonly Droppable[]): boolean {
+  /** Drops versions on a full disk, or else entries of the log that have no space. Returns whether there were any. */
+  dropForSpace(chosen: readonly Droppable[]): boolean {
     if (chosen.length === 0) return this.#cutLog();
     this.drop(chosen);
     this.#freeDropped();
     return true;
   }
 
-  /** Drops staged files, and gives their room back to the disk. */
+  /** Drops staged files, and gives their space back to the disk. */
   dropStaged(files: readonly { readonly sha256: string }[]): void {
     const versions = this.#versions;
     for (let first = 0; first < files.length; first += dropStep) {
@@ -83,12 +83,12 @@ export class VersionDropper {
   }
 
   /**
-   * Drops some versions that are too old, and entries of the log. Returns whether the log still takes too much room.
+   * Drops some versions that are too old, and entries of the log. Returns whether the log still takes too much space.
    */
   expire(): boolean {
     const versions = this.#versions;
     const drop = (changes: Changes) => (versions.expire(pageRecordsMax, changes), changes.released);
-    const released = ifRoom(
+    const released = ifSpace(
       "drop versions",
       () => versions.hasExpired || versions.log.isOver ? this.#writer.update(drop) : undefined,
     );

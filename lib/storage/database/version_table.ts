@@ -58,11 +58,11 @@ export interface Changes {
   readonly removals: Removal[];
 }
 
-/** The table, and the room that versions share with the files. */
+/** The table, and the space that versions share with the files. */
 interface VersionTableOptions extends VersionOptions {
   readonly records: RecordTable;
   /** The limit of the log, while it takes so many bytes. */
-  readonly roomOfLog?: (logBytes: number) => LogSize;
+  readonly spaceOfLog?: (logBytes: number) => LogSize;
   readonly jumpFile?: JumpFile;
   /** The files of large bodies. Without them, all versions count as whole. */
   readonly bodies?: BodyFiles;
@@ -93,7 +93,7 @@ export class VersionTable implements KeptVersions {
   readonly #missing: MissingVersions;
   readonly #gapTable: GapTable;
 
-  constructor(database: DatabaseSync, { records, roomOfLog, jumpFile, ...options }: VersionTableOptions) {
+  constructor(database: DatabaseSync, { records, spaceOfLog, jumpFile, ...options }: VersionTableOptions) {
     this.#records = records;
     this.#bodies = options.bodies;
     this.keepMs = options.keepMs ?? keepMsDefault;
@@ -106,7 +106,7 @@ export class VersionTable implements KeptVersions {
       rows: this.rows,
       expiry: this.#expiry,
       isKept: this.areKept,
-      room: (bytes) => options.logRoom ?? roomOfLog?.(bytes) ?? { entries: Infinity, bytes: Infinity },
+      space: (bytes) => options.logSpace ?? spaceOfLog?.(bytes) ?? { entries: Infinity, bytes: Infinity },
     });
     this.#gapTable = new GapTable(database);
     this.#missing = new MissingVersions(this.#gapTable.load(records.totals().versionsFrom));

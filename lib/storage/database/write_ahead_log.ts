@@ -23,7 +23,7 @@ import { messageOf } from "../../runtime/errors.ts";
 import { hasVisitors } from "../../runtime/turn.ts";
 import { timeAction } from "../system/action_times.ts";
 import { changeMark, ifFound } from "../system/data_directory.ts";
-import { ifRoom } from "../system/disk_error.ts";
+import { ifSpace } from "../system/disk_error.ts";
 import { StoreFailedError } from "../store.ts";
 
 /** The log is copied in the background when it has this many bytes. */
@@ -327,7 +327,7 @@ export class WriteAheadLog implements Disposable {
     this.#withoutSync.get();
     try {
       // If the disk is full, a part of the log is copied. It is copied again the next time.
-      if (ifRoom("copy the log into the database", () => this.#copy.get()) === undefined) return false;
+      if (ifSpace("copy the log into the database", () => this.#copy.get()) === undefined) return false;
     } finally {
       this.#withSync.get();
       this.#markFile();
@@ -342,20 +342,20 @@ export class WriteAheadLog implements Disposable {
   }
 
   /**
-   * Copies the log into the database file, durably, before it returns. Returns whether there was room.
+   * Copies the log into the database file, durably, before it returns. Returns whether there was space.
    * @throws {StoreFailedError} If the disk fails.
    */
   copyNow(): boolean {
     this.waitUntilWritable();
-    const isCopied = ifRoom("copy the log into the database", () => this.#copy.get()) !== undefined;
+    const isCopied = ifSpace("copy the log into the database", () => this.#copy.get()) !== undefined;
     this.#markFile();
     return isCopied;
   }
 
-  /** Copies the log, and gives its space back to the disk. Returns whether there was room for the copy. */
+  /** Copies the log, and gives its space back to the disk. Returns whether there was space for the copy. */
   truncate(): boolean {
     this.waitUntilWritable();
-    const isEmpty = ifRoom("empty the log", () => this.#truncate.get()) !== undefined;
+    const isEmpty = ifSpace("empty the log", () => this.#truncate.get()) !== undefined;
     this.#markFile();
     return isEmpty;
   }

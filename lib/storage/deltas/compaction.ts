@@ -7,7 +7,7 @@
  * 3. No delta has a base that was dropped or purged. It gets another base or becomes whole, and the old base is
  *    removed.
  *
- * All bodies can be read at all times, so nothing waits for this work. Without room on the disk it is tried again
+ * All bodies can be read at all times, so nothing waits for this work. Without space on the disk it is tried again
  * later.
  */
 import { piecedBytesMin } from "../../protocol/pieces.ts";
@@ -49,7 +49,7 @@ export interface CompactionOptions {
   readonly release: (sha256: string) => void;
   /** Makes all commits durable. A body that was released is removed only then. */
   readonly sync: () => void;
-  /** Called when new versions have their final size. From then on they count for the room of all versions. */
+  /** Called when new versions have their final size. From then on they count for the space of all versions. */
   readonly onSized: () => Promise<void>;
 }
 
@@ -119,7 +119,7 @@ export class Compaction {
   }
 
   /**
-   * Does all work now, as far as there is room.
+   * Does all work now, as far as there is space.
    * @throws {StoreFailedError} If the disk fails.
    */
   async finish(): Promise<void> {
@@ -129,7 +129,7 @@ export class Compaction {
 
   /**
    * Stores all bodies whole, for a program that knows no deltas, and ends the compaction.
-   * @throws {StoreFullError} If the disk has no room for them.
+   * @throws {StoreFullError} If the disk has no space for them.
    */
   async expandAll(): Promise<void> {
     const { bodies, format } = this.#options;
@@ -280,7 +280,7 @@ export class Compaction {
       this.#unrelated.set(sha256, base);
       return false;
     }
-    this.#assertRoom(gapBytes);
+    this.#assertSpace(gapBytes);
     await this.#replace(body, { sha256, base, copies });
     return true;
   }
@@ -316,7 +316,7 @@ export class Compaction {
     if (bodies.baseOf(sha256) === undefined) return;
     using opened = new DisposableStack();
     const body = this.#open(sha256, opened);
-    this.#assertRoom(body.size);
+    this.#assertSpace(body.size);
     const writer = bodies.create({
       onArrival() {},
       *attempts() {
@@ -342,8 +342,8 @@ export class Compaction {
     return opened.adopt(body, (body) => body.close());
   }
 
-  /** @throws {StoreFullError} If so many bytes could fill the disk. Compaction never takes the room of files. */
-  #assertRoom(bytes: number): void {
+  /** @throws {StoreFullError} If so many bytes could fill the disk. Compaction never takes the space of files. */
+  #assertSpace(bytes: number): void {
     const { space, abandoned } = this.#options;
     const lacking = () => bytes + reserveBytes + space.missingBytes - (space.isFull ? 0 : space.bytesLeft ?? Infinity);
     while (lacking() > 0) {

@@ -1,6 +1,6 @@
 /**
  * Says before a write whether it would fit on the disk, and into the quota. No version is dropped here:
- * `../space/room.ts` does that during the write.
+ * `lib/storage/space/eviction.ts` does that during the write.
  */
 import { inlineBytesMax } from "../../ring/file_record.ts";
 import type { Lack, LackOptions, NewBody } from "../store.ts";
@@ -27,14 +27,14 @@ export class Capacity {
   get bytesLeft(): number | undefined {
     const { abandoned, gauge, protection, quota, space, writer } = this.#parts;
     if (this.#isDiskFull) return 0;
-    // The reserve takes its room back first.
+    // The reserve takes its space back first.
     const free = space.isFull ? -space.missingBytes : space.bytesLeft ?? Infinity;
     const disk = Math.max(0, free + gauge.bytes + attempt("look for room", () => abandoned.knownBytes));
     const bytes = Math.min(disk, protection.bytesLeft, quota.bytesLeft(writer.totals));
     return bytes === Infinity ? undefined : bytes;
   }
 
-  lacksRoomFor(name: string, size: number, { isStored }: LackOptions = {}): Lack | undefined {
+  lacksSpaceFor(name: string, size: number, { isStored }: LackOptions = {}): Lack | undefined {
     const { changes, protection, quota, writer } = this.#parts;
     if (isOutsideQuota({ name })) return undefined;
     const isFull = () => this.#isDiskFull && (!this.#checkDiskAgain() || this.#isDiskFull);
@@ -51,12 +51,12 @@ export class Capacity {
       : undefined;
   }
 
-  hasRoomFor(growth: Amount): boolean {
+  hasSpaceFor(growth: Amount): boolean {
     return this.#parts.quota.accepts(this.#parts.writer.totals, growth);
   }
 
   canHold(body: NewBody): boolean {
-    const fits = () => attempt("look for room", () => this.#parts.room.canHold(body));
+    const fits = () => attempt("look for room", () => this.#parts.eviction.canHold(body));
     const { isList, size = inlineBytesMax, following = 0 } = body;
     // A write checks small bodies itself, as it knows which of them are new.
     const onDisk = isList || body.isInline ? 0 : size + (following < Infinity ? following : 0);
@@ -64,13 +64,14 @@ export class Capacity {
   }
 
   /**
-   * Before a refusal: the log may have taken the room, or a purge may have made some. Returns whether that is possible.
+   * Before a refusal: the log may have taken the space, or a purge may have made some. Returns whether that is
+   * possible.
    */
   #checkDiskAgain(): boolean {
     return attempt("look for room", () => this.#parts.space.shrinkLog());
   }
 
   get #isDiskFull(): boolean {
-    return attempt("look for room", () => this.#parts.room.isFull);
+    return attempt("look for room", () => this.#parts.eviction.isFull);
   }
 }

@@ -10,7 +10,7 @@ import type { WriteOutcome } from "../../ring/step.ts";
 import type { PendingRecords } from "../pending_records.ts";
 import { StoreDamagedError } from "../store.ts";
 import { StepSize } from "../../runtime/turn.ts";
-import { attempt, ifRoom } from "../system/disk_error.ts";
+import { attempt, ifSpace } from "../system/disk_error.ts";
 import type { StoreParts } from "./store_parts.ts";
 
 /**
@@ -65,9 +65,9 @@ export class ChangeWriter {
     this.applyAll();
     using held = new DisposableStack();
     held.defer(versions.held.hold(pending.bodies));
-    if (!batches.findRoomFor(pending.first(Infinity))) return { outcome: "full" };
+    if (!batches.findSpaceFor(pending.first(Infinity))) return { outcome: "full" };
     const text = JSON.stringify(record);
-    const decided = ifRoom("write a change", () => {
+    const decided = ifSpace("write a change", () => {
       transactions.commit(() => server.saveChange(text));
       return true;
     });
@@ -107,7 +107,7 @@ export class ChangeWriter {
    * @throws {StoreFullError} If even the reserve is used up.
    */
   #apply(records: readonly FileRecord[]): void {
-    const { batches, cleaner, room, server, space, transactions, trimming, versions } = this.#parts;
+    const { batches, cleaner, eviction, server, space, transactions, trimming, versions } = this.#parts;
     const action = "write the records of a change";
     batches.writeDecided(records);
     this.#pending?.remove(records);
@@ -116,7 +116,7 @@ export class ChangeWriter {
     cleaner.noteCommit();
     versions.held.ofChange = undefined;
     this.#releaseList?.();
-    room.noteUnfinished();
+    eviction.noteUnfinished();
     trimming.noteChangeWritten();
     this.#pending = undefined;
     this.#change = undefined;

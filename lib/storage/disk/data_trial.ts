@@ -76,7 +76,7 @@ export function hasDeltas(directory: string): boolean {
  * Stores all older versions of a stopped server whole, so that a program without deltas can use its data. Returns
  * the format that they have then.
  *
- * @throws {StoreOpenError} if the data cannot be opened, or the disk has no room.
+ * @throws {StoreOpenError} if the data cannot be opened, or the disk has no space.
  */
 export async function expandData(directory: string): Promise<number> {
   const owner = Deno.statSync(`${directory}/ring.db`);
@@ -146,7 +146,7 @@ export function restoreDatabase(directory: string, from: string): void {
 }
 
 /** Throws if a copy would fill the disk, as the running server could then not write any more. */
-function assertRoom(directory: string): void {
+function assertSpace(directory: string): void {
   const sizes = databaseFiles.map((name) => ifFound(() => Deno.statSync(`${directory}/${name}`).size));
   const bytes = sizes.reduce<number>((sum, size = 0) => sum + size, 0);
   const needed = 2 * bytes + reserveBytes;
@@ -156,7 +156,7 @@ function assertRoom(directory: string): void {
 }
 
 function copyRunning(directory: string, to: PrivateFolder): void {
-  assertRoom(directory);
+  assertSpace(directory);
   for (let count = 0; count < copiesMax; count++) {
     to.clear();
     const before = stateOf(directory);

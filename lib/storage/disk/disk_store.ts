@@ -46,8 +46,8 @@ import type {
 import { type Amount, higherStamp, isPart, readDifferingBuckets } from "../store_rules.ts";
 import type { Removals } from "../versions/removals.ts";
 import { Gaps } from "../versions/version_gaps.ts";
-import { dropStep, isStaged, purgedBy, versionRoom } from "../versions/version_rules.ts";
-import { attempt, diskError, fullError, ifRoom } from "../system/disk_error.ts";
+import { dropStep, isStaged, purgedBy, versionSpace } from "../versions/version_rules.ts";
+import { attempt, diskError, fullError, ifSpace } from "../system/disk_error.ts";
 import { DueSpace } from "./due_space.ts";
 import { type OpenDatabase, StoreParts } from "./store_parts.ts";
 
@@ -89,12 +89,12 @@ export class DiskStore implements Store {
     return this.#parts.protection;
   }
 
-  lacksRoomFor(name: string, size: number, options?: LackOptions): Lack | undefined {
-    return this.#parts.capacity.lacksRoomFor(name, size, options);
+  lacksSpaceFor(name: string, size: number, options?: LackOptions): Lack | undefined {
+    return this.#parts.capacity.lacksSpaceFor(name, size, options);
   }
 
-  hasRoomFor(growth: Amount): boolean {
-    return this.#parts.capacity.hasRoomFor(growth);
+  hasSpaceFor(growth: Amount): boolean {
+    return this.#parts.capacity.hasSpaceFor(growth);
   }
 
   get bytesInAll(): number {
@@ -186,7 +186,7 @@ export class DiskStore implements Store {
   }
 
   write(batch: readonly StoreWrite[]): WriteOutcome[] {
-    const { batches, changes, room, trimming } = this.#parts;
+    const { batches, changes, eviction, trimming } = this.#parts;
     const at = batch.findIndex(({ listed }) => listed !== undefined);
     const change = batch[at];
     if (change?.listed !== undefined) {
@@ -199,13 +199,13 @@ export class DiskStore implements Store {
     // A purge drops versions whose bodies the remaining records of a change may need.
     if (batch.some(({ record }) => purgedBy(record) !== undefined)) changes.applyAll();
     changes.applyNames(batch.map(({ record }) => record.name));
-    if (batch.some(({ record }) => isStaged(record.name) || isPart(record))) room.noteUnfinished();
+    if (batch.some(({ record }) => isStaged(record.name) || isPart(record))) eviction.noteUnfinished();
     const outcomes = this.#staging(batch, () => transactionsOf(batch).flatMap((part) => batches.write(part)));
     trimming.dropSome();
     return outcomes;
   }
 
-  /** Tells the server of the staged files among some writes. No body that the writes name makes room for them. */
+  /** Tells the server of the staged files among some writes. No body that the writes name makes space for them. */
   #staging<Result>(writes: readonly { readonly record: FileRecord }[], write: () => Result): Result {
     const records = writes.map(({ record }) => record);
     const staged = records.filter(({ name }) => isStaged(name));
@@ -301,17 +301,17 @@ export class DiskStore implements Store {
   }
 
   createBody(body: NewBody = {}): BodyWriter {
-    const { cleaner, large, room, space } = this.#parts;
+    const { cleaner, large, eviction, space } = this.#parts;
     cleaner.expire();
     const create = () =>
       large.create({
         ...body,
         onArrival: (sha256) => cleaner.noteArrival(sha256),
         onDiscard: () => space.noteRemoval(),
-        attempts: (writer) => room.attemptsOf(body, writer),
+        attempts: (writer) => eviction.attemptsOf(body, writer),
       });
-    for (const _ of this.canHold(body) ? room.attemptsOf(body) : []) {
-      const writer = ifRoom("write a body", create);
+    for (const _ of this.canHold(body) ? eviction.attemptsOf(body) : []) {
+      const writer = ifSpace("write a body", create);
       if (writer !== undefined) return writer;
     }
     throw fullError("write a body");
@@ -374,12 +374,12 @@ export class DiskStore implements Store {
   }
 
   keepVersions(versions: readonly (EndedVersion & { body?: Uint8Array })[], gaps?: ListedGaps): void {
-    const { cleaner, large, room, space, trimmer, trimming, writer } = this.#parts;
-    const write = ({ hasRoom }: { readonly hasRoom: boolean }) =>
+    const { cleaner, large, eviction, space, trimmer, trimming, writer } = this.#parts;
+    const write = ({ hasSpace }: { readonly hasSpace: boolean }) =>
       writer.update((changes) => {
         let bytes = 0;
         for (const version of versions) {
-          if (hasRoom) bytes += writer.addVersion(version, changes);
+          if (hasSpace) bytes += writer.addVersion(version, changes);
           else if (!this.#parts.versions.has(version.record)) this.#parts.versions.noteUnkept(version, changes);
         }
         if (gaps !== undefined) this.#parts.versions.setUnreceived(new Gaps(gaps), changes);
@@ -388,10 +388,10 @@ export class DiskStore implements Store {
       });
     const action = "write versions";
     const written = this.#staging(versions, () => {
-      if (versions.length > 0) room.regainReserve();
-      return space.isFull ? undefined : ifRoom(action, () => write({ hasRoom: true }));
+      if (versions.length > 0) eviction.regainReserve();
+      return space.isFull ? undefined : ifSpace(action, () => write({ hasSpace: true }));
     });
-    const [storedBytes, released] = written ?? space.withReserve(action, () => write({ hasRoom: false }));
+    const [storedBytes, released] = written ?? space.withReserve(action, () => write({ hasSpace: false }));
     cleaner.release(released);
     cleaner.noteVersions(versions.map(({ record }) => record));
     // A version that was repaired has changed no row.
@@ -422,7 +422,7 @@ export class DiskStore implements Store {
   }
 
   get deletedBytes(): number {
-    return attempt("read the versions", () => this.#parts.room.deletedBytes);
+    return attempt("read the versions", () => this.#parts.eviction.deletedBytes);
   }
 
   get logBytes(): number {
@@ -430,7 +430,7 @@ export class DiskStore implements Store {
   }
 
   get versionBytesMax(): number {
-    return this.#parts.versions.areKept ? versionRoom(this.#parts.room.measure(), this.versionBytes) : 0;
+    return this.#parts.versions.areKept ? versionSpace(this.#parts.eviction.measure(), this.versionBytes) : 0;
   }
 
   get keepMs(): number {
@@ -459,7 +459,7 @@ export class DiskStore implements Store {
     limit: number,
     { ifTouched = false }: { readonly ifTouched?: boolean } = {},
   ): Promise<ScrubResult> {
-    const { cleaner, converted, dropper, large, log, room, scrubber, versions, writer } = this.#parts;
+    const { cleaner, converted, dropper, large, log, eviction, scrubber, versions, writer } = this.#parts;
     cleaner.expire();
     while (this.applyChange()) await nextTurn();
     await this.convert();
@@ -469,7 +469,7 @@ export class DiskStore implements Store {
     if (versions.purges.needsErasing) dropper.erasePurged();
     dropper.expire();
     if (after === "") {
-      room.noteUnfinished();
+      eviction.noteUnfinished();
       const isFileTouched = log.isFileTouched();
       const isTouched = await large.isTouched() || isFileTouched;
       if (this.#closed.signal.aborted || (ifTouched && !isTouched)) {

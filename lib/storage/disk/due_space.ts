@@ -7,8 +7,8 @@
  * - `due.bodies` has the bodies of some of these records, each after its size. It is only a cache: a body counts if a
  *   record has its hash.
  *
- * A log grows beyond its space if the disk has room. If it has none, the permissions are saved, and the mark that other
- * records were omitted.
+ * A log grows beyond its space if the disk has space. If it has none, the permissions are saved, and the mark that
+ * other records were omitted.
  */
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
@@ -21,7 +21,7 @@ import { isPermission } from "../../ring/repair/urgency.ts";
 import type { SavedRing } from "../../ring/step.ts";
 import type { DueStore } from "../store.ts";
 import { ifFound, syncDirectory } from "../system/data_directory.ts";
-import { attempt, ifRoom } from "../system/disk_error.ts";
+import { attempt, ifSpace } from "../system/disk_error.ts";
 
 /** The space of each log, in bytes: about 20,000 records. */
 export const logBytes = 1280 * 1024;
@@ -90,7 +90,7 @@ export class DueSpace implements DueStore {
     return this.#isAllocated && !this.isUnsaved;
   }
 
-  /** Makes the changes of a `save` durable, as far as there is room. */
+  /** Makes the changes of a `save` durable, as far as there is space. */
   save({ due, members }: SavedRing, self: MemberId): void {
     if (due === undefined) return;
     const others = members.filter((member) => member.id !== self && isLive(member)).map(({ id }) => id);
@@ -165,7 +165,7 @@ export class DueSpace implements DueStore {
     const filling = Buffer.alloc(bytes - at, randomBytes(Math.min(bytes - at, 256 * 1024)));
     if (at === 0) filling.fill(0, 0, frameHeadBytes);
     const isWritten = this.#write(name, { bytes: filling, at, isDurable: true });
-    if (at === 0) ifRoom("save the due records", () => syncDirectory(this.#directory));
+    if (at === 0) ifSpace("save the due records", () => syncDirectory(this.#directory));
     return isWritten;
   }
 
@@ -174,9 +174,9 @@ export class DueSpace implements DueStore {
     return Buffer.from(attempt("read the due records", read) ?? []);
   }
 
-  /** Returns whether there was room. */
+  /** Returns whether there was space. */
   #write(name: string, { bytes, at, isDurable }: { bytes: Uint8Array; at: number; isDurable?: true }): boolean {
-    return ifRoom("save the due records", () => {
+    return ifSpace("save the due records", () => {
       using file = Deno.openSync(`${this.#directory}/${name}`, { write: true, create: true, mode: fileMode });
       file.seekSync(at, Deno.SeekMode.Start);
       for (let done = 0; done < bytes.length;) done += file.writeSync(bytes.subarray(done));

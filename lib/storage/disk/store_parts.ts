@@ -19,18 +19,18 @@ import { ConvertedRecords, hasOldTables } from "../older_releases/format_4.ts";
 import { AbandonedFiles } from "../space/abandoned_files.ts";
 import { BatchWriter } from "../space/batch_writer.ts";
 import { DiskSpace } from "../space/disk_space.ts";
-import { Room } from "../space/room.ts";
+import { Eviction } from "../space/eviction.ts";
 import { type Store, StoreFailedError } from "../store.ts";
 import { Quota, type QuotaOptions } from "../store_rules.ts";
 import { Protection } from "../versions/protection.ts";
 import { bytesOf } from "../versions/version_choice.ts";
 import { VersionGauge } from "../versions/version_gauge.ts";
-import { logRoom, type VersionOptions } from "../versions/version_rules.ts";
+import { logSpace, type VersionOptions } from "../versions/version_rules.ts";
 import { VersionTrimmer } from "../versions/version_trimmer.ts";
 import { Capacity } from "./capacity.ts";
 import { ChangeWriter, parseChange } from "./change_writer.ts";
 import { ifFound } from "../system/data_directory.ts";
-import { attempt, ifRoom } from "../system/disk_error.ts";
+import { attempt, ifSpace } from "../system/disk_error.ts";
 import { Trimming } from "./trimming.ts";
 
 /** Settings of a store on disk. */
@@ -86,7 +86,7 @@ export class StoreParts {
   readonly large: BodyFiles;
   readonly cleaner: BodyCleaner;
   readonly space: DiskSpace;
-  readonly room: Room;
+  readonly eviction: Eviction;
   readonly dropper: VersionDropper;
   readonly abandoned: AbandonedFiles;
   readonly trimmer: VersionTrimmer;
@@ -128,10 +128,10 @@ export class StoreParts {
       now,
       ...options.versions,
       records: this.records,
-      roomOfLog: (logBytes) => logRoom(this.room.measure(), logBytes + this.versionBytes),
+      spaceOfLog: (logBytes) => logSpace(this.eviction.measure(), logBytes + this.versionBytes),
       jumpFile: {
         read: () => ifFound(() => Deno.readTextFileSync(`${directory}/clock`)) ?? "",
-        write: (text) => ifRoom("note a jump of the clock", () => Deno.writeTextFileSync(`${directory}/clock`, text)),
+        write: (text) => ifSpace("note a jump of the clock", () => Deno.writeTextFileSync(`${directory}/clock`, text)),
       },
       bodies,
     });
@@ -195,7 +195,7 @@ export class StoreParts {
       versions: this.versions,
       gauge: this.gauge,
       abandonedBytes: () => this.abandoned.knownBytes,
-      measure: () => this.room.measure(),
+      measure: () => this.eviction.measure(),
       versionBytes: () => this.versionBytes,
     });
     const unmeasured = this.gauge.failed.then((cause) =>
@@ -206,7 +206,7 @@ export class StoreParts {
       hasBody: (sha256) => this.large.has(sha256),
       bytesLeft: () => this.space.bytesLeft,
     });
-    this.room = new Room({
+    this.eviction = new Eviction({
       space: this.space,
       bodies,
       cleaner: this.cleaner,
@@ -218,16 +218,16 @@ export class StoreParts {
       quotaBytes: this.quota.bytesMax,
       drop: (chosen) => {
         this.trimmer.noteDropped(bytesOf(chosen));
-        return this.dropper.dropForRoom(chosen);
+        return this.dropper.dropForSpace(chosen);
       },
       now,
     });
     this.trimmer = new VersionTrimmer({
       kept: this.versions,
-      measure: () => this.room.measure(),
-      measureExactly: () => this.room.measureExactly(),
+      measure: () => this.eviction.measure(),
+      measureExactly: () => this.eviction.measureExactly(),
       versionBytes: () => this.versionBytes,
-      drop: (chosen) => ifRoom("drop versions", () => this.dropper.drop(chosen)),
+      drop: (chosen) => ifSpace("drop versions", () => this.dropper.drop(chosen)),
       dropAbandoned: () => this.abandoned.drop(Infinity),
       shrink: () => this.space.shrinkSome(),
       unsized: bodies.uncompacted,
@@ -236,7 +236,7 @@ export class StoreParts {
       self: this.id,
       writer: this.writer,
       space: this.space,
-      room: this.room,
+      eviction: this.eviction,
       cleaner: this.cleaner,
       trimmer: this.trimmer,
       protection: this.protection,

@@ -47,7 +47,7 @@ export class Trimming {
     if (this.#parts.changes.pending === undefined) attempt("drop versions", () => this.#parts.trimmer.step());
   }
 
-  /** Goes on with the writes that have made large versions: now it is known how much room these take. */
+  /** Goes on with the writes that have made large versions: now it is known how much space these take. */
   async afterCompaction(): Promise<void> {
     const { changes, trimmer } = this.#parts;
     trimmer.noteStored(0);

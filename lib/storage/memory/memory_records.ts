@@ -122,7 +122,7 @@ export class MemoryRecords {
   }
 
   /** Stores the record of a write if it is accepted. The caller stores its body. */
-  write(write: RecordWrite, body: Pick<WriteContext, "hasBody" | "hasRoomFor">): WriteOutcome {
+  write(write: RecordWrite, body: Pick<WriteContext, "hasBody" | "hasSpaceFor">): WriteOutcome {
     const { name } = write.record;
     const isNewContent = this.isNewContent(write.record);
     const { outcome, record } = decideWrite(write, {

@@ -54,10 +54,10 @@ import {
 } from "../versions/version_choice.ts";
 import { Gaps } from "../versions/version_gaps.ts";
 import { VersionGauge } from "../versions/version_gauge.ts";
-import { bytesOfVersion, type StoreRoom, type VersionOptions, versionRoom } from "../versions/version_rules.ts";
+import { bytesOfVersion, type StoreSpace, type VersionOptions, versionSpace } from "../versions/version_rules.ts";
 import { VersionTrimmer } from "../versions/version_trimmer.ts";
 
-/** Without any limit, versions have the room that a quota of so many bytes more than the files would give them. */
+/** Without any limit, versions have the space that a quota of so many bytes more than the files would give them. */
 const versionBytesDefault = 64 * 1024 * 1024;
 
 /** Settings of a {@linkcode MemoryStore}. */
@@ -133,12 +133,12 @@ export class MemoryStore implements Store {
     this.protection = new Protection({
       versions,
       gauge: this.#gauge,
-      measure: () => ({ ...this.#room, quota: this.#quota.bytesMax }),
+      measure: () => ({ ...this.#space, quota: this.#quota.bytesMax }),
       versionBytes: () => versions.bytes,
     });
     this.#trimmer = new VersionTrimmer({
       kept: this.#kept,
-      measure: () => this.#room,
+      measure: () => this.#space,
       versionBytes: () => this.#versions.bytes,
       drop: (chosen) => this.#drop(chosen),
     });
@@ -152,7 +152,7 @@ export class MemoryStore implements Store {
     return this.#versions.removals;
   }
 
-  lacksRoomFor(name: string, size: number, { isStored }: LackOptions = {}): Lack | undefined {
+  lacksSpaceFor(name: string, size: number, { isStored }: LackOptions = {}): Lack | undefined {
     if (isOutsideQuota({ name })) return undefined;
     const isNew = !isStored && isContent({ name });
     if (isNew && this.#isMemoryFull()) return "disk";
@@ -162,7 +162,7 @@ export class MemoryStore implements Store {
     return isNew && !this.protection.admits({ inQuota: size, onDisk: size }) ? "protection" : undefined;
   }
 
-  hasRoomFor(growth: Amount): boolean {
+  hasSpaceFor(growth: Amount): boolean {
     return this.#quota.accepts(this.#records.totals, growth);
   }
 
@@ -226,7 +226,7 @@ export class MemoryStore implements Store {
     const contents = batch.filter(({ record }) => this.bringsContent(record));
     const bytes = contents.reduce((bytes, { body }) => bytes + (body?.length ?? 0), 0);
     const upTo = lastGroupFor({ size: bytes, isInParts: contents.every(({ record }) => isPart(record)) });
-    if (contents.length > 0) this.#isFull = this.#isMemoryFull() || !this.#makeRoom(bytes, upTo);
+    if (contents.length > 0) this.#isFull = this.#isMemoryFull() || !this.#makeSpace(bytes, upTo);
     const replaced = new Set<string>();
     const outcomes = batch.map((write) => this.#writeOne(write, replaced));
     this.#cleaner.noteWritten(batch, { outcomes, replaced });
@@ -358,7 +358,7 @@ export class MemoryStore implements Store {
         this.#bodies.set(sha256, body);
         this.#cleaner.noteArrival(sha256);
       },
-      hasRoomFor: (bytes) => body.isList === true || this.#makeRoom(bytes, lastGroupFor(body)),
+      hasSpaceFor: (bytes) => body.isList === true || this.#makeSpace(bytes, lastGroupFor(body)),
     });
   }
 
@@ -413,7 +413,7 @@ export class MemoryStore implements Store {
     const isNew = this.#records.isNewContent(record);
     const outcome = this.#records.write(write, {
       hasBody: ({ sha256, size }) => isDecided || this.#bodies.get(sha256)?.length === size,
-      hasRoomFor: (growth) =>
+      hasSpaceFor: (growth) =>
         isDecided || (!isRefused && (isOutsideQuota(record) || this.#quota.accepts(this.#records.totals, growth))),
     });
     if (outcome.outcome === "stored") {
@@ -438,7 +438,7 @@ export class MemoryStore implements Store {
   }
 
   /** Drops versions until there is memory for `bytes` more bytes of bodies. Returns whether there is enough. */
-  #makeRoom(bytes: number, upTo: Group): boolean {
+  #makeSpace(bytes: number, upTo: Group): boolean {
     for (let chosen = this.#chooseFor(bytes, upTo); chosen !== undefined; chosen = this.#chooseFor(bytes, upTo)) {
       if (chosen.length === 0) return true;
       this.#trimmer.noteDropped(bytesOf(chosen));
@@ -477,7 +477,7 @@ export class MemoryStore implements Store {
   }
 
   get versionBytesMax(): number {
-    return this.#versions.areKept ? versionRoom(this.#room, this.#versions.bytes) : 0;
+    return this.#versions.areKept ? versionSpace(this.#space, this.#versions.bytes) : 0;
   }
 
   get keepMs(): number {
@@ -488,15 +488,15 @@ export class MemoryStore implements Store {
     return this.#versions.areKept;
   }
 
-  /** The room for files and versions together. */
-  get #room(): StoreRoom {
+  /** The space for files and versions together. */
+  get #space(): StoreSpace {
     const { bytes: fileBytes } = this.#records.totals;
     const isLimited = Math.min(this.#quota.bytesMax, this.#bytesMax) < Infinity;
     const quota = isLimited ? this.#quota.bytesMax : fileBytes + versionBytesDefault;
     return { quota, diskBytes: this.#bytesMax, freeBytes: this.#memoryLeft(), fileBytes };
   }
 
-  /** Drops the versions that are too old, and those for which the last writes have left no room. */
+  /** Drops the versions that are too old, and those for which the last writes have left no space. */
   #trimVersions(): void {
     this.#versions.expire();
     while (this.#trimmer.step());
@@ -541,7 +541,7 @@ function fullError(): StoreFullError {
 
 interface MemoryBodyWriterOptions {
   readonly keep: (sha256: string, body: Uint8Array) => void;
-  readonly hasRoomFor: (bytes: number) => boolean;
+  readonly hasSpaceFor: (bytes: number) => boolean;
 }
 
 class MemoryBodyWriter implements BodyWriter {
@@ -557,7 +557,7 @@ class MemoryBodyWriter implements BodyWriter {
   }
 
   write(chunk: Uint8Array): Promise<void> {
-    if (!this.#options.hasRoomFor(this.#size + chunk.length)) return Promise.reject(fullError());
+    if (!this.#options.hasSpaceFor(this.#size + chunk.length)) return Promise.reject(fullError());
     this.#hash.update(chunk);
     this.#chunks.push(chunk.slice());
     this.#size += chunk.length;

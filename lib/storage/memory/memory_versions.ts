@@ -91,7 +91,7 @@ export class MemoryVersions {
     return ended <= this.oldest || ended <= this.#missing.until(name);
   }
 
-  /** The room that all versions take ({@linkcode bytesOfVersion}). */
+  /** The space that all versions take ({@linkcode bytesOfVersion}). */
   get bytes(): number {
     return this.#bytes;
   }

@@ -11,7 +11,7 @@
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { isSha256 } from "../body.ts";
-import { ifRoom } from "../system/disk_error.ts";
+import { ifSpace } from "../system/disk_error.ts";
 import { decodeRecord, hashColumn, readSound, RecordQuery } from "../database/record_row.ts";
 import { type FoundRow, RecordTable, storedIn } from "../database/record_table.ts";
 import { type ScanOptions, StoreDamagedError } from "../store.ts";
@@ -152,9 +152,9 @@ export class ConvertedRecords extends RecordTable {
     });
   }
 
-  /** Moves some records. Returns whether there was room on the disk. */
+  /** Moves some records. Returns whether there was space on the disk. */
   #moveSome(transactions: Transactions): boolean {
-    const moved = ifRoom("convert the records", () =>
+    const moved = ifSpace("convert the records", () =>
       transactions.commit(() => {
         const names = this.#old.firstNames(stepRecords);
         for (const name of names) this.#move(name);

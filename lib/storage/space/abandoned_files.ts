@@ -1,13 +1,13 @@
 /**
  * Abandoned files: staged files that nobody needs (`staging_needs.ts`), and whose bodies no file or version has. Refused
- * and cancelled commands leave them. They count as free room, and stay until a write needs that room (`room.ts`), so
- * that a repeated command can use them.
+ * and cancelled commands leave them. They count as free space, and stay until a write needs that space (`eviction.ts`),
+ * so that a repeated command can use them.
  */
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import type { StagedCursor } from "../database/staged_files.ts";
 import type { VersionDropper } from "../database/version_dropper.ts";
 import type { VersionTable } from "../database/version_table.ts";
-import { ifRoom } from "../system/disk_error.ts";
+import { ifSpace } from "../system/disk_error.ts";
 import { bytesOfVersion } from "../versions/version_rules.ts";
 import { commandsOf, mayBePreview, type StagedFile, type StagingNeeds } from "./staging_needs.ts";
 
@@ -55,7 +55,7 @@ export class AbandonedFiles {
     this.needs = options.versions.staged.needs;
   }
 
-  /** The room that they take. After a command has ended, this may read all staged files. */
+  /** The space that they take. After a command has ended, this may read all staged files. */
   get bytes(): number {
     while (this.#count.version !== this.needs.version) this.countSome();
     return this.knownBytes;
@@ -88,7 +88,7 @@ export class AbandonedFiles {
       if (chosen.push(file) === droppedFilesMax || freed >= bytes) break;
     }
     if (chosen.length === 0) return false;
-    if (!ifRoom("drop staged files", () => (this.#options.dropper.dropStaged(chosen), true))) return false;
+    if (!ifSpace("drop staged files", () => (this.#options.dropper.dropStaged(chosen), true))) return false;
     this.#count.bytes = Math.max(0, this.#count.bytes - freed);
     // A count that is under way may include these files.
     this.#counting = undefined;

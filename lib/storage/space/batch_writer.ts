@@ -1,6 +1,6 @@
 /**
- * Writes records to a disk that may be full, and chooses where their room comes from (`room.ts`): new content may take
- * that of versions, and all other writes only the reserve.
+ * Writes records to a disk that may be full, and chooses where their space comes from (`eviction.ts`): new content may
+ * take that of versions, and all other writes only the reserve.
  */
 import { factsOf } from "../../protocol/records/facts.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -8,10 +8,10 @@ import type { MemberId } from "../../ring/membership/member.ts";
 import { stampOwner } from "../../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import type { BodyCleaner } from "../body.ts";
-import { ifRoom } from "../system/disk_error.ts";
+import { ifSpace } from "../system/disk_error.ts";
 import type { DiskSpace } from "./disk_space.ts";
 import type { RecordWriter, WriteOptions, Written } from "../database/record_writer.ts";
-import type { Need, Room } from "./room.ts";
+import type { Eviction, Need } from "./eviction.ts";
 import { isPart } from "../store_rules.ts";
 import type { Protection } from "../versions/protection.ts";
 import { lastGroupFor } from "../versions/version_choice.ts";
@@ -38,7 +38,7 @@ export interface BatchWriterParts {
   readonly self: MemberId;
   readonly writer: RecordWriter;
   readonly space: DiskSpace;
-  readonly room: Room;
+  readonly eviction: Eviction;
   readonly cleaner: BodyCleaner;
   readonly trimmer: VersionTrimmer;
   readonly protection: Protection;
@@ -51,7 +51,7 @@ export class BatchWriter {
   readonly #self: MemberId;
   readonly #writer: RecordWriter;
   readonly #space: DiskSpace;
-  readonly #room: Room;
+  readonly #eviction: Eviction;
   readonly #cleaner: BodyCleaner;
   readonly #trimmer: VersionTrimmer;
   readonly #protection: Protection;
@@ -60,7 +60,7 @@ export class BatchWriter {
     this.#self = parts.self;
     this.#writer = parts.writer;
     this.#space = parts.space;
-    this.#room = parts.room;
+    this.#eviction = parts.eviction;
     this.#cleaner = parts.cleaner;
     this.#trimmer = parts.trimmer;
     this.#protection = parts.protection;
@@ -68,7 +68,7 @@ export class BatchWriter {
 
   /** Writes a batch in one transaction. On a full disk, only the writes that bring content may drop versions. */
   write(batch: readonly RecordWrite[]): readonly WriteOutcome[] {
-    const write = (isFull: boolean) => ifRoom("write records", () => this.#commit(batch, { isFull }))?.outcomes;
+    const write = (isFull: boolean) => ifSpace("write records", () => this.#commit(batch, { isFull }))?.outcomes;
     if (!this.#isAdmitted(batch)) {
       return (batch.length === 1 ? write(true) : undefined) ?? this.#writeHalves(batch);
     }
@@ -81,15 +81,17 @@ export class BatchWriter {
     const bytes = contents.reduce((sum, { body }) => sum + (body?.length ?? 0), 0);
     const upTo = lastGroupFor({ size: bytes, isInParts: contents.every(({ record }) => isPart(record)) });
     for (
-      const _ of contents.length === 0 ? [] : this.#room.attempts(() => ({ bytes, upTo, ...this.#needOf(contents) }))
+      const _ of contents.length === 0
+        ? []
+        : this.#eviction.attempts(() => ({ bytes, upTo, ...this.#needOf(contents) }))
     ) {
       const outcomes = write(false);
       if (outcomes !== undefined) return outcomes;
     }
     const others = rest.map(({ record }) => record);
     if (contents.length > 0) this.#space.noteRefusal();
-    const fits = others.length === 0 || this.#room.borrow(bytesOfRows(others)) ||
-      others.every((record) => this.#writer.makesRoom(record));
+    const fits = others.length === 0 || this.#eviction.borrow(bytesOfRows(others)) ||
+      others.every((record) => this.#writer.freesSpace(record));
     return (fits ? write(true) : undefined) ?? this.#writeHalves(batch);
   }
 
@@ -121,16 +123,16 @@ export class BatchWriter {
     return this.#writer.isStored(record) ? { outcome: "superseded", previous: record } : { outcome: "full" };
   }
 
-  /** Whether the disk has room for the rows of a change. Only a change that brings content drops versions for them. */
-  findRoomFor(records: readonly FileRecord[]): boolean {
+  /** Whether the disk has space for the rows of a change. Only a change that brings content drops versions for them. */
+  findSpaceFor(records: readonly FileRecord[]): boolean {
     if (!this.#isAdmitted(records.map((record) => ({ record })))) return false;
     const bytes = bytesOfRows(records);
     const lacking = () => bytes - (this.#space.bytesLeft ?? Infinity);
     if (!this.#space.isFull && lacking() < 0) return true;
     const bringsContent = records.some((record) => record.size > 0 && this.#writer.bringsContent(record));
     const attempts = bringsContent
-      ? this.#room.attempts(() => ({ bytes: lacking() }))
-      : this.#room.attemptsInReserve(() => bytes);
+      ? this.#eviction.attempts(() => ({ bytes: lacking() }))
+      : this.#eviction.attemptsInReserve(() => bytes);
     return attempts.some(() => lacking() < 0);
   }
 
@@ -141,15 +143,15 @@ export class BatchWriter {
   writeDecided(records: readonly FileRecord[]): void {
     const action = "write the records of a change";
     const write = () => this.#commit(records.map((record) => ({ record })), { isFull: false, isDecided: true });
-    if (ifRoom(action, write) !== undefined) return;
+    if (ifSpace(action, write) !== undefined) return;
     this.#space.releaseReserve();
     if (records.length > fewRecords) {
       for (let at = 0; at < records.length; at += fewRecords) this.writeDecided(records.slice(at, at + fewRecords));
       return;
     }
-    // The change is acknowledged. If uploads or other programs have taken its room since, versions have to give way.
-    const isWritten = ifRoom(action, write) ??
-      this.#room.attempts(() => ({ bytes: bytesOfRows(records) })).some(() => ifRoom(action, write));
+    // The change is acknowledged. If uploads or other programs have taken its space since, versions have to give way.
+    const isWritten = ifSpace(action, write) ??
+      this.#eviction.attempts(() => ({ bytes: bytesOfRows(records) })).some(() => ifSpace(action, write));
     if (!isWritten) this.#space.withReserve(action, write);
   }
 

@@ -7,26 +7,26 @@
  *
  * 1. When a write fails because the disk is full, the store removes this file. The freed space is for the writes that
  *    must succeed. From then on the store is full, and refuses files. The last `purgeBytes` are only for the list of
- *    members, and for writes that give room back.
- * 2. Once a second the store tries to write the file again. If it fits, the disk has room again. This is more reliable
+ *    members, and for writes that give space back.
+ * 2. Once a second the store tries to write the file again. If it fits, the disk has space again. This is more reliable
  *    than what a file system, a quota or a container reports.
  * 3. Another program may take all that was freed. So a small second file, `reserve.spare`, is released only for the
- *    moment of a write that has no other room, and for a start. Until the spare is whole again, the log keeps the room
- *    that it has got, and later writes use that again.
+ *    moment of a write that has no other space, and for a start. Until the spare is whole again, the log keeps the
+ *    space that it has got, and later writes use that again.
  *
  * The log of the database is on the same disk. When the log is copied into the database file, that file grows, and the
- * reserve must have room for this. So the growth is limited: the log is copied early, and transactions are small.
+ * reserve must have space for this. So the growth is limited: the log is copied early, and transactions are small.
  * While the log may be longer (`long_log.ts`), the reserve is larger by as much.
  *
- * While there is room, the log keeps its size and is overwritten. A growing log would make every commit slower, because
- * the file system would also have to sync the new size and the new blocks.
+ * While there is space, the log keeps its size and is overwritten. A growing log would make every commit slower,
+ * because the file system would also have to sync the new size and the new blocks.
  */
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { isGranted } from "../../runtime/permissions.ts";
 import { ifFound, syncDirectory } from "../system/data_directory.ts";
-import { attempt, ifRoom, isTooManyOpenFiles } from "../system/disk_error.ts";
+import { attempt, ifSpace, isTooManyOpenFiles } from "../system/disk_error.ts";
 import { logBytesMax, pageBytes } from "../database/schema.ts";
 import type { WriteAheadLog } from "../database/write_ahead_log.ts";
 
@@ -39,7 +39,7 @@ const purgeBytes = 2 * 1024 * 1024;
 /** The size of the spare, in bytes: a start, or a few commits. */
 const spareBytes = reserveBytes / 16;
 
-/** The reserve and the spare are released in this many steps: another program may take the freed room first. */
+/** The reserve and the spare are released in this many steps: another program may take the freed space first. */
 const releaseSteps = 16;
 
 const reserveName = "reserve";
@@ -112,7 +112,7 @@ export class DiskSpace {
   /** Whether the reserve was released, and nobody has tried to write it since. */
   #isUnchecked = false;
 
-  /** Writes the reserve if it is missing and there is room for it. */
+  /** Writes the reserve if it is missing and there is space for it. */
   constructor(directory: string, { database, log, now }: DiskSpaceOptions) {
     this.directory = directory;
     this.#now = now;
@@ -143,7 +143,7 @@ export class DiskSpace {
   }
 
   /**
-   * The free bytes that the file system reports; `undefined` without the permission to ask. The room of a longer log
+   * The free bytes that the file system reports; `undefined` without the permission to ask. The space of a longer log
    * and its reserve counts as free: no version may be dropped for it.
    */
   get bytesLeft(): number | undefined {
@@ -163,7 +163,7 @@ export class DiskSpace {
     if (growth < 0 && !this.#log.truncate()) return this.releaseReserve();
     try {
       const resize = () => resizeRandom(`${this.directory}/${reserveName}`, reserveBytes + extraBytes);
-      if (ifRoom("keep space in reserve", resize)) this.#limitLog(extraBytes);
+      if (ifSpace("keep space in reserve", resize)) this.#limitLog(extraBytes);
       else this.releaseReserve();
     } catch (error) {
       // The log and the reserve keep their sizes.
@@ -171,7 +171,7 @@ export class DiskSpace {
     }
   }
 
-  /** Empties the log, and checks the disk again, unless that cannot find more room. Returns whether it has. */
+  /** Empties the log, and checks the disk again, unless that cannot find more space. Returns whether it has. */
   shrinkLog(): boolean {
     if (!this.#isUnchecked && this.#log.bytes + this.#log.extraBytes === 0) return false;
     this.extendLog(0);
@@ -180,7 +180,9 @@ export class DiskSpace {
     return true;
   }
 
-  /** Copies the log, and gives its room back, unless that is the room of the spare. Returns whether the file is empty. */
+  /**
+   * Copies the log, and gives its space back, unless that is the space of the spare. Returns whether the file is empty.
+   */
   emptyLog(): boolean {
     const hasSpare = this.#hasReserve || isWhole(`${this.directory}/${spareName}`, spareBytes);
     if (hasSpare || this.#log.fileBytes > spareBytes) return this.#log.truncate();
@@ -200,10 +202,10 @@ export class DiskSpace {
     if (unused === 0) return false;
     const hadReserve = this.#hasReserve;
     if (!hadReserve) this.#removeReserve();
-    const isDone = ifRoom("shrink the database", () => this.#vacuumMany.all()) !== undefined;
+    const isDone = ifSpace("shrink the database", () => this.#vacuumMany.all()) !== undefined;
     if (!isDone || !this.#log.copyNow()) this.releaseReserve();
     const left = this.#read("freelist_count");
-    // Moving pages needs room: the next call has that of the reserve.
+    // Moving pages needs space: the next call has that of the reserve.
     return left > 0 && (left < unused || (hadReserve && !isDone));
   }
 
@@ -241,7 +243,7 @@ export class DiskSpace {
     this.#limitLog(0);
   }
 
-  /** Notes that a write has found no room. The store is full until the next regular check. */
+  /** Notes that a write has found no space. The store is full until the next regular check. */
   noteRefusal(): void {
     if (!this.#hasReserve) return;
     this.releaseReserve();
@@ -252,7 +254,7 @@ export class DiskSpace {
   borrow(bytes: number): boolean {
     const wasWhole = this.#hasReserve;
     this.releaseReserve();
-    // A file system may report room that a quota of the user does not allow.
+    // A file system may report space that a quota of the user does not allow.
     const left = Math.min(this.bytesLeft ?? Infinity, wasWhole ? Infinity : reserveBytes - this.missingBytes);
     return left - bytes >= purgeBytes;
   }
@@ -261,7 +263,7 @@ export class DiskSpace {
    * Runs a write that must not fail. If the disk is full, it uses the space of the reserve, and then that of the spare.
    */
   withReserve<Result>(action: string, write: () => Result): Result {
-    const tryWrite = () => ifRoom(action, () => ({ result: write() }));
+    const tryWrite = () => ifSpace(action, () => ({ result: write() }));
     const done = tryWrite() ?? (this.releaseReserve(), tryWrite());
     if (done !== undefined) return done.result;
     try {
@@ -269,7 +271,7 @@ export class DiskSpace {
         const done = tryWrite();
         if (done !== undefined) return done.result;
       }
-      ifRoom("release the reserve", () => removeFiles(this.directory, [spareName]));
+      ifSpace("release the reserve", () => removeFiles(this.directory, [spareName]));
       return attempt(action, write);
     } finally {
       this.#keepSpare();
@@ -286,7 +288,7 @@ export class DiskSpace {
     else this.#writeReserve();
   }
 
-  /** Writes the reserve. Returns `false` if there is not enough room: the file then takes the space that is left. */
+  /** Writes the reserve. Returns `false` if there is not enough space: the file then takes the space that is left. */
   #writeReserve(): boolean {
     this.#limitPages(this.#pagesMax);
     this.#checkedPages = this.#read("page_count");
@@ -295,30 +297,30 @@ export class DiskSpace {
     if (this.#missingBytes > 0 || !this.#isLogCopied()) return false;
     this.#keepSpare();
     const path = `${this.directory}/${reserveName}`;
-    if (ifRoom("keep space in reserve", () => writeRandom(path, reserveBytes))) return true;
+    if (ifSpace("keep space in reserve", () => writeRandom(path, reserveBytes))) return true;
     this.#missingBytes = reserveBytes - (ifFound(() => Deno.statSync(path))?.size ?? 0);
     return false;
   }
 
-  /** Releases a part of a file. Returns whether it has: with copy-on-write, that needs room. */
+  /** Releases a part of a file. Returns whether it has: with copy-on-write, that needs space. */
   #cut(name: string, bytes: number): boolean {
     const path = `${this.directory}/${name}`;
     const size = (ifFound(() => Deno.statSync(path))?.size ?? 0) - bytes;
-    return size > 0 && ifRoom("release the reserve", () => (Deno.truncateSync(path, size), true)) === true;
+    return size > 0 && ifSpace("release the reserve", () => (Deno.truncateSync(path, size), true)) === true;
   }
 
   #keepSpare(): void {
     const path = `${this.directory}/${spareName}`;
     if (isWhole(path, spareBytes)) return;
-    // Extends a short spare, so that no other program gets its room. Rewrites a sparse file.
+    // Extends a short spare, so that no other program gets its space. Rewrites a sparse file.
     const fill = ifFound(() => Deno.statSync(path))?.size === spareBytes ? writeRandom : resizeRandom;
-    ifRoom("keep space in reserve", () => fill(path, spareBytes));
+    ifSpace("keep space in reserve", () => fill(path, spareBytes));
   }
 
   /** Copies a log that has outgrown the reserve. Returns `false` if the database file cannot grow by that much. */
   #isLogCopied(): boolean {
     if (this.#log.growth <= growthBytes) return true;
-    ifRoom("release the reserve", () => removeFiles(this.directory, [reserveName]));
+    ifSpace("release the reserve", () => removeFiles(this.directory, [reserveName]));
     return this.#log.truncate();
   }
 
@@ -328,7 +330,7 @@ export class DiskSpace {
     this.#removeReserve();
     this.#log.waitUntilWritable();
     // This pragma works row by row: `all` runs it to the end.
-    ifRoom("shrink the database", () => this.#vacuum.all());
+    ifSpace("shrink the database", () => this.#vacuum.all());
     this.#truncateLog();
     return this.#writeReserve();
   }
@@ -353,7 +355,7 @@ export class DiskSpace {
 
   #removeReserve(): void {
     this.#limitPages(this.#pagesMax + databasePagesMin);
-    ifRoom("release the reserve", () => removeFiles(this.directory, [reserveName]));
+    ifSpace("release the reserve", () => removeFiles(this.directory, [reserveName]));
   }
 
   #read(pragma: string): number {

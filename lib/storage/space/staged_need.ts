@@ -1,6 +1,6 @@
 /**
  * The need of a staged file: what its command has announced, for the servers that get the file from another one. They
- * evict versions for it by the same rules as the first server (`room.ts`).
+ * evict versions for it by the same rules as the first server (`eviction.ts`).
  */
 import type { Facts } from "../../protocol/records/facts.ts";
 import type { NewBody } from "../store.ts";
@@ -12,7 +12,7 @@ export type StagedNeed = Pick<Facts, "following" | "forPreview">;
 export const refusedFollowing = Number.MAX_SAFE_INTEGER;
 
 /** The need of a file for which no version is evicted. */
-export const freeRoomOnly: StagedNeed = { following: refusedFollowing };
+export const freeSpaceOnly: StagedNeed = { following: refusedFollowing };
 
 /** The need as a store takes it. */
 export function needOf({ following, forPreview }: StagedNeed): Pick<NewBody, "following" | "forPreview"> {

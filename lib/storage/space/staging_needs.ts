@@ -90,7 +90,7 @@ export class StagingNeeds {
     return this.#claims.has(sha256) || this.#claims.values().some((claim) => claim.has(sha256));
   }
 
-  /** Call this before a staged file is written: that write must not take the room of its command's other files. */
+  /** Call this before a staged file is written: that write must not take the space of its command's other files. */
   noteArrival(record: FileRecord): void {
     if (isChangeList(record)) this.#renewClaim(record.sha256);
     this.users?.commands.noteStaged(record);

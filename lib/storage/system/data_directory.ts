@@ -2,7 +2,7 @@
 import { dirname } from "node:path";
 import type { MemberId } from "../../ring/membership/member.ts";
 import { type System, system } from "../../runtime/system/system.ts";
-import { ifRoom } from "./disk_error.ts";
+import { ifSpace } from "./disk_error.ts";
 import { StoreInUseError, StoreOpenError } from "../store.ts";
 
 /** Only the owner may read the files of a ring. */
@@ -132,7 +132,7 @@ export function writeLock(lock: Deno.FsFile, { id, process }: LockNote): void {
   if (id === undefined) return;
   const text = `${id} ${String(process ?? "").padStart(processDigits)}\n`;
   lock.seekSync(0, Deno.SeekMode.Start);
-  ifRoom("write the id of the server", () => lock.writeSync(new TextEncoder().encode(text)));
+  ifSpace("write the id of the server", () => lock.writeSync(new TextEncoder().encode(text)));
 }
 
 /** Creates a directory. Returns `false` if its parent does not exist. */

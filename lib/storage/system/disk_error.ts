@@ -86,7 +86,7 @@ export function attempt<Result>(action: string, body: () => Result): Result {
 }
 
 /** Returns the result of `body`, or `undefined` if the disk is full. */
-export function ifRoom<Result>(action: string, body: () => Result): Result | undefined {
+export function ifSpace<Result>(action: string, body: () => Result): Result | undefined {
   try {
     return attempt(action, body);
   } catch (error) {

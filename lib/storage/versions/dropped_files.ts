@@ -1,5 +1,5 @@
 /**
- * Counts the last copies that a store has dropped for room, and decides when that is news.
+ * Counts the last copies that a store has dropped for space, and decides when that is news.
  *
  * A server whose nightly dumps rotate drops a last copy every night. Its owner dismisses the problem once, and must
  * still hear of the next disaster. So the problem returns only for another folder, or for far more files in a day than

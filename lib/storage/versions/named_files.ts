@@ -3,7 +3,7 @@
  *
  *     put, deleted | put, put, moved to rent.pdf | put
  *
- * The trash, thinning, the order for room, `ring versions` and purges all ask {@linkcode splitIntoFiles}. Nothing is
+ * The trash, thinning, the order for space, `ring versions` and purges all ask {@linkcode splitIntoFiles}. Nothing is
  * stored for it. Each tombstone ends a file, unless it was taken back or is a step of a save.
  */
 import { movedFrom, movedTo } from "../../protocol/records/move.ts";

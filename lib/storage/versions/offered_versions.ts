@@ -1,4 +1,4 @@
-/** Chooses among the versions of another server, if this one has no room for all: as a tight disk would drop them. */
+/** Chooses among the versions of another server, if this one has no space for all: as a tight disk would drop them. */
 import type { FileRecord } from "../../ring/file_record.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { SortedNames } from "../sorted_list.ts";

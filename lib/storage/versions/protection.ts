@@ -10,16 +10,16 @@
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { RecordWrite } from "../../ring/step.ts";
 import type { VersionGauge } from "./version_gauge.ts";
-import { marginOf, quotaOfVersions, type StoreRoom } from "./version_rules.ts";
+import { marginOf, quotaOfVersions, type StoreSpace } from "./version_rules.ts";
 
-/** After a refusal, a store is full until that write would fit, or this share of its room is free. */
+/** After a refusal, a store is full until that write would fit, or this share of its space is free. */
 const freeShare = 1 / 20;
 
 /** The store of a {@linkcode Protection}. */
 export interface ProtectionOptions {
   readonly versions: { keepAtLeastMs: number };
   readonly gauge: VersionGauge;
-  readonly measure: () => StoreRoom;
+  readonly measure: () => StoreSpace;
   /** The bytes of all versions, with a shared body once for each. */
   readonly versionBytes: () => number;
   /** The bytes of abandoned files, which `measure` does not count as free. */
@@ -29,7 +29,7 @@ export interface ProtectionOptions {
 /** The protected copies of one store. */
 export class Protection {
   readonly #options: ProtectionOptions;
-  /** The room that ends the state "full", in bytes; 0 if no write was refused. */
+  /** The space that ends the state "full", in bytes; 0 if no write was refused. */
   #wantedBytes = 0;
 
   constructor(options: ProtectionOptions) {
@@ -53,8 +53,8 @@ export class Protection {
   /** The bytes of new content that fit beside them. */
   get bytesLeft(): number {
     if (this.ms === 0) return Infinity;
-    const room = this.#options.measure();
-    return Math.max(0, Math.min(this.#leftOfQuota(room), this.#leftOfDisk(room)));
+    const space = this.#options.measure();
+    return Math.max(0, Math.min(this.#leftOfQuota(space), this.#leftOfDisk(space)));
   }
 
   /** Whether the store has `--max-bytes`. */
@@ -62,23 +62,23 @@ export class Protection {
     return this.#options.measure().quota < Infinity;
   }
 
-  /** Whether they have caused a refusal, and still leave too little room. */
+  /** Whether they have caused a refusal, and still leave too little space. */
   get isFull(): boolean {
     if (this.#wantedBytes === 0) return false;
     if (this.bytesLeft >= this.#wantedBytes) this.#wantedBytes = 0;
     return this.#wantedBytes > 0;
   }
 
-  /** Whether new content may be stored. The content that it replaces keeps its room. */
+  /** Whether new content may be stored. The content that it replaces keeps its space. */
   admits({ inQuota, onDisk }: Readonly<Record<"inQuota" | "onDisk", number>>): boolean {
     if (this.ms === 0) return true;
-    const room = this.#options.measure();
+    const space = this.#options.measure();
     // The second condition of each saves the census while all versions fit.
-    const fitsQuota = inQuota === 0 || inQuota <= quotaOfVersions(room) - this.#options.versionBytes() ||
-      inQuota <= this.#leftOfQuota(room);
-    const fitsDisk = onDisk === 0 || onDisk <= room.freeBytes - marginOf(room) || onDisk <= this.#leftOfDisk(room);
+    const fitsQuota = inQuota === 0 || inQuota <= quotaOfVersions(space) - this.#options.versionBytes() ||
+      inQuota <= this.#leftOfQuota(space);
+    const fitsDisk = onDisk === 0 || onDisk <= space.freeBytes - marginOf(space) || onDisk <= this.#leftOfDisk(space);
     if (fitsQuota && fitsDisk) return true;
-    this.#wantedBytes = Math.min(Math.max(inQuota, onDisk), freeShare * Math.min(room.quota, room.diskBytes));
+    this.#wantedBytes = Math.min(Math.max(inQuota, onDisk), freeShare * Math.min(space.quota, space.diskBytes));
     return false;
   }
 
@@ -91,15 +91,15 @@ export class Protection {
     });
   }
 
-  #leftOfQuota(room: StoreRoom): number {
-    return quotaOfVersions(room) - this.bytes;
+  #leftOfQuota(space: StoreSpace): number {
+    return quotaOfVersions(space) - this.bytes;
   }
 
   /** Files alone may fill the disk. So a few protected bytes keep only as many free. */
-  #leftOfDisk(room: StoreRoom): number {
+  #leftOfDisk(space: StoreSpace): number {
     const { bytes } = this;
     if (bytes === 0) return Infinity;
     const { gauge, abandonedBytes } = this.#options;
-    return room.freeBytes + (abandonedBytes?.() ?? 0) + gauge.bytes - bytes - Math.min(marginOf(room), bytes);
+    return space.freeBytes + (abandonedBytes?.() ?? 0) + gauge.bytes - bytes - Math.min(marginOf(space), bytes);
   }
 }

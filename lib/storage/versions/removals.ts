@@ -8,7 +8,7 @@ import { isStaged } from "./version_rules.ts";
 /**
  * - `time`: it ended longer ago than versions are kept.
  * - `number`: its file has more than `versionsMax`.
- * - `room`: new content needs its room, on a full disk (`room.ts`) or at a limit (`version_trimmer.ts`).
+ * - `room`: new content needs its space, on a full disk (`eviction.ts`) or at a limit (`version_trimmer.ts`).
  * - `purge`: a user has purged its file.
  * - `lost`: its body is damaged here, and every other server has answered that it has none.
  */
@@ -31,7 +31,7 @@ export interface RemovalCount {
 
 /** Counts the removals of a store since it was opened. */
 export class Removals {
-  /** The last copies of deleted and recently overwritten files that were dropped for room. */
+  /** The last copies of deleted and recently overwritten files that were dropped for space. */
   lastCopies: DroppedFiles | undefined;
   readonly #counts = new Map<RemovalReason, RemovalCount>();
   readonly #date: () => number;
@@ -48,7 +48,7 @@ export class Removals {
     this.#counts.set(reason, { versions: versions + 1, bytes: bytes + size, lastAt: this.#date() });
   }
 
-  /** Notes that a body was dropped for room. */
+  /** Notes that a body was dropped for space. */
   noteDropped({ name, loss }: Droppable): void {
     if (loss !== undefined) this.lastCopies = withDropped(this.lastCopies, { name, loss, at: this.#date() });
   }

@@ -1,6 +1,6 @@
 /**
- * Chooses the versions that make room for a write. All stores use it, on a full disk (`room.ts`) and at their limits
- * (`version_trimmer.ts`).
+ * Chooses the versions that make space for a write. All stores use it, on a full disk (`eviction.ts`) and at their
+ * limits (`version_trimmer.ts`).
  *
  * The size of a version does not say what it frees: the versions that a renamed folder leaves share their bodies with
  * the files. So a **census** reads all versions, counts each body once, and sorts them into groups. **They go in this

@@ -31,7 +31,7 @@ export interface VersionGaugeOptions {
 export class VersionGauge {
   readonly #options: VersionGaugeOptions;
   readonly #failed = Promise.withResolvers<unknown>();
-  /** The `versionBytes` at the last census, and how many of them took no room. */
+  /** The `versionBytes` at the last census, and how many of them took no space. */
   #last = { versionBytes: 0, sharedBytes: 0 };
   /** The protected versions at the last census, and the `digest` at its beginning. */
   #protected: (Census["protected"] & { readonly digest: bigint }) | undefined;

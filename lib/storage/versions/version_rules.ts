@@ -6,8 +6,8 @@
  * version with the greatest stamp up to that time.
  *
  * **A write that stores no new content drops no version.** `removals.ts` lists the reasons for which a version goes,
- * and `version_choice.ts` which ones make room: at the limits of `excessOf` (`version_trimmer.ts`), or on a full disk
- * (`room.ts`).
+ * and `version_choice.ts` which ones make space: at the limits of `excessOf` (`version_trimmer.ts`), or on a full disk
+ * (`eviction.ts`).
  *
  * Staged files (`stagingFolder`) are stored in the same way, for `stagedMs`.
  *
@@ -42,8 +42,8 @@ export const versionsMax = 100;
  */
 export const thinnedTo = 90;
 
-/** The part of the room that older versions may take even if files need all of it. The log may take as much. */
-const roomShare = 1 / 10;
+/** The part of the space that older versions may take even if files need all of it. The log may take as much. */
+const spaceShare = 1 / 10;
 
 /** All versions leave this part of the disk free, and at most so many bytes. */
 const freeShare = 1 / 20;
@@ -96,8 +96,8 @@ export interface VersionOptions {
   readonly now?: () => number;
   /** See `expiry_clock.ts`: an hour if absent. Tests set 0 to let versions expire at once. */
   readonly evenMs?: number;
-  /** Replaces {@linkcode logRoom}. Only tests set it. */
-  readonly logRoom?: LogSize;
+  /** Replaces {@linkcode logSpace}. Only tests set it. */
+  readonly logSpace?: LogSize;
 }
 
 /** The size of a log, or its limit. */
@@ -106,13 +106,13 @@ export interface LogSize {
   readonly bytes: number;
 }
 
-/** The room of a store, in bytes. */
-export interface StoreRoom {
+/** The space of a store, in bytes. */
+export interface StoreSpace {
   /** The most bytes of files that are allowed; infinite if there is no limit. */
   readonly quota: number;
   /** The size of the disk; infinite if that is unknown. */
   readonly diskBytes: number;
-  /** The free part of it, with the room of uploads that may never be finished: they displace no versions. */
+  /** The free part of it, with the space of uploads that may never be finished: they displace no versions. */
   readonly freeBytes: number;
   /** The bytes of all files, without the parts of uploads. */
   readonly fileBytes: number;
@@ -124,10 +124,10 @@ export interface VersionBytes {
   readonly deletedBytes: number;
 }
 
-/** By how many bytes the versions of a store exceed each limit; negative if there is room. */
+/** By how many bytes the versions of a store exceed each limit; negative if there is space. */
 export interface Excess {
   /**
-   * Older versions may take a tenth of the room, and also what is left of the quota, or half of what is left of the
+   * Older versions may take a tenth of the space, and also what is left of the quota, or half of what is left of the
    * disk. No last copy goes for this limit (`version_choice.ts`).
    */
   readonly older: number;
@@ -135,45 +135,45 @@ export interface Excess {
   readonly all: number;
 }
 
-/** Compares versions with their limits. A deleted file keeps the room that it had, so a deletion exceeds none. */
-export function excessOf(room: StoreRoom, { olderBytes, deletedBytes }: VersionBytes): Excess {
-  const { quota, freeBytes, fileBytes } = room;
+/** Compares versions with their limits. A deleted file keeps the space that it had, so a deletion exceeds none. */
+export function excessOf(space: StoreSpace, { olderBytes, deletedBytes }: VersionBytes): Excess {
+  const { quota, freeBytes, fileBytes } = space;
   const used = fileBytes + deletedBytes;
   // Leaves out what other programs have stored.
   const disk = freeBytes + used + olderBytes;
   const left = Math.max(0, Math.min(quota - used, (disk - used) / 2));
   return {
-    older: olderBytes - roomShare * Math.min(quota, disk) - left,
+    older: olderBytes - spaceShare * Math.min(quota, disk) - left,
     all: Math.max(
-      olderBytes + deletedBytes - quotaOfVersions(room),
-      marginOf(room) - freeBytes,
+      olderBytes + deletedBytes - quotaOfVersions(space),
+      marginOf(space) - freeBytes,
     ),
   };
 }
 
 /** The bytes of the disk that versions leave free. */
-export function marginOf({ diskBytes }: Pick<StoreRoom, "diskBytes">): number {
+export function marginOf({ diskBytes }: Pick<StoreSpace, "diskBytes">): number {
   return Math.min(freeShare * diskBytes, freeBytesMax);
 }
 
 /** The bytes that the quota leaves to all versions. */
-export function quotaOfVersions({ quota, fileBytes }: StoreRoom): number {
-  return roomShare * quota + Math.max(0, quota - fileBytes);
+export function quotaOfVersions({ quota, fileBytes }: StoreSpace): number {
+  return spaceShare * quota + Math.max(0, quota - fileBytes);
 }
 
 /** The most bytes that versions of both kinds may take together, while they take `versionBytes`. */
-export function versionRoom(room: StoreRoom, versionBytes: number): number {
-  return Math.min(quotaOfVersions(room), room.freeBytes + versionBytes);
+export function versionSpace(space: StoreSpace, versionBytes: number): number {
+  return Math.min(quotaOfVersions(space), space.freeBytes + versionBytes);
 }
 
 /**
  * The limit of the log, while it and the versions take `pastBytes`: a tenth of the disk. The quota is only for files.
  */
-export function logRoom({ freeBytes, fileBytes }: StoreRoom, pastBytes: number): LogSize {
-  return { entries: logEntriesMax, bytes: Math.max(logBytesMin, roomShare * (freeBytes + fileBytes + pastBytes)) };
+export function logSpace({ freeBytes, fileBytes }: StoreSpace, pastBytes: number): LogSize {
+  return { entries: logEntriesMax, bytes: Math.max(logBytesMin, spaceShare * (freeBytes + fileBytes + pastBytes)) };
 }
 
-/** The room that a whole version takes, in bytes. A body that several versions share counts once for each. */
+/** The space that a whole version takes, in bytes. A body that several versions share counts once for each. */
 export function bytesOfVersion(
   record: Pick<FileRecord, "size"> & Partial<Pick<FileRecord, "name" | "more">> | undefined,
 ): number {
@@ -191,7 +191,7 @@ export function bytesOfName(name: string): number {
 }
 
 /**
- * Whether a file is staged ({@linkcode stagingFolder}). Such a file is stored like a version, but makes room only when
+ * Whether a file is staged ({@linkcode stagingFolder}). Such a file is stored like a version, but makes space only when
  * it is abandoned (`abandoned_files.ts`).
  */
 export function isStaged(name: string): boolean {

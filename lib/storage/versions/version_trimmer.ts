@@ -14,7 +14,7 @@ import {
   type KeptVersions,
   takeCensus,
 } from "./version_choice.ts";
-import { excessOf, marginOf, type StoreRoom } from "./version_rules.ts";
+import { excessOf, marginOf, type StoreSpace } from "./version_rules.ts";
 
 /**
  * A census reads all versions. So the next one waits until writes have stored this many bytes for each version, or this
@@ -29,16 +29,16 @@ const dropsAtOnce = 256;
 /** The store of a {@linkcode VersionTrimmer}. */
 export interface VersionTrimmerOptions {
   readonly kept: KeptVersions;
-  /** Measures the room quickly. */
-  readonly measure: () => StoreRoom;
-  /** Measures it in steps, if `measure` may find less room than there is. */
-  readonly measureExactly?: () => Generator<void, StoreRoom>;
+  /** Measures the space quickly. */
+  readonly measure: () => StoreSpace;
+  /** Measures it in steps, if `measure` may find less space than there is. */
+  readonly measureExactly?: () => Generator<void, StoreSpace>;
   /** The bytes of all versions, with a shared body once for each. */
   readonly versionBytes: () => number;
   readonly drop: (chosen: readonly Droppable[]) => void;
   /** Drops some abandoned files. Returns whether there were any. */
   readonly dropAbandoned?: () => boolean;
-  /** Gives some of the freed room back to the disk. Returns whether there is more. */
+  /** Gives some of the freed space back to the disk. Returns whether there is more. */
   readonly shrink?: () => boolean;
   /** The bodies of new versions that may become deltas in a moment. */
   readonly unsized?: ReadonlyMap<string, unknown>;
@@ -91,8 +91,8 @@ export class VersionTrimmer {
     const bytes = this.#options.versionBytes() + moreBytes;
     if (bytes === 0) return false;
     const now = this.#options.measure();
-    const room = { ...now, freeBytes: now.freeBytes - moreBytes };
-    const { older, all } = excessOf(room, { olderBytes: bytes, deletedBytes: 0 });
+    const space = { ...now, freeBytes: now.freeBytes - moreBytes };
+    const { older, all } = excessOf(space, { olderBytes: bytes, deletedBytes: 0 });
     return Math.max(older, all) > 0;
   }
 
@@ -105,19 +105,19 @@ export class VersionTrimmer {
     const deletedBytes = census.lastCopies.deletedBytes + census.protected.deletedBytes;
     const count = groups.reduce((sum, group) => sum + census[group].count, census.protected.count);
     this.#dueBytes = Math.min(waitBytes * count, waitShare * (bodyBytes + census.rows.bytes));
-    const room = measureExactly === undefined ? measure() : yield* measureExactly();
-    const excess = excessOf(room, { olderBytes: bodyBytes - deletedBytes, deletedBytes });
+    const space = measureExactly === undefined ? measure() : yield* measureExactly();
+    const excess = excessOf(space, { olderBytes: bodyBytes - deletedBytes, deletedBytes });
     const isUnsized = (unsized?.size ?? 0) > 0;
     const lacking = Math.min(owed, excess.all);
     const first = chooseVersions(Math.max(lacking, Math.min(owed, excess.older)), { census, kept, upTo: "older" });
     // Last copies wait while new versions may still shrink.
     const isEnough = bytesOf(first) >= lacking || isUnsized;
     const chosen = isEnough ? first : chooseVersions(lacking, { census, kept, upTo: "lastCopies" });
-    // Bytes that have fitted are not owed any more. A write whose version has no size yet may still need room.
+    // Bytes that have fitted are not owed any more. A write whose version has no size yet may still need space.
     this.#owedBytes -= isUnsized ? bytesOf(chosen) : Math.max(owed, bytesOf(chosen));
     this.#isDue &&= this.#owedBytes > this.#dueBytes;
-    // Their room has counted as free, and the disk is short even so. They are outside the other limits.
-    while (chosen.length > 0 && room.freeBytes < marginOf(room) && dropAbandoned?.()) yield;
+    // Their space has counted as free, and the disk is short even so. They are outside the other limits.
+    while (chosen.length > 0 && space.freeBytes < marginOf(space) && dropAbandoned?.()) yield;
     for (let start = 0; start < chosen.length; start += dropsAtOnce) {
       if (start > 0) yield;
       drop(chosen.slice(start, start + dropsAtOnce));

@@ -7,7 +7,7 @@
  * nas/incomplete/             while a backup is running, or after it was interrupted
  * ```
  *
- * Each folder has all files. Those that have not changed are hard links to the same file, and take no more room, as
+ * Each folder has all files. Those that have not changed are hard links to the same file, and take no more space, as
  * with `rsync --link-dest`. So a file in a backup is never changed, only replaced. On a disk without hard links, each
  * backup downloads all files.
  */

@@ -82,7 +82,7 @@ function findKept(
   const contents = lacking > 0 ? new Set(records.map(({ sha256 }) => sha256)) : undefined;
   const mayGo = (file: BackedFile, record: FileRecord | undefined) => {
     if (record === undefined) return isComplete && !file.isLost && stampOf(file) <= collectedUpTo;
-    // A full server stores the tombstone of a moved file, and may have no room for the new name.
+    // A full server stores the tombstone of a moved file, and may have no space for the new name.
     if (record.deleted && contents?.has(file.sha256) === false && isMove(record)) return false;
     return record.stamp >= stampOf(file) || (file.stamp === undefined && isSame(file, record));
   };

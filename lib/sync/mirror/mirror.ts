@@ -239,8 +239,8 @@ export class Mirror {
     await clearObstacles(due.blocked, { parts: this.#parts, books: this.#books });
     if (due.entries.length > 0) await this.#carryOut(await this.#plan(due));
     this.#hasWorked ||= due.entries.length > 0;
-    // Downloads and replaced files may take room only for a moment.
-    writer.aside.sweep({ checksRoom: !this.#transfers.isReceiving && !writer.hasReplaced });
+    // Downloads and replaced files may take space only for a moment.
+    writer.aside.sweep({ checksSpace: !this.#transfers.isReceiving && !writer.hasReplaced });
     // More files may be about to be set aside.
     if (!this.#transfers.isReceiving) this.#tellSetAside();
     await writer.dropReplaced((path, record) => this.#folderChanges.keepLateWrite(path, record));

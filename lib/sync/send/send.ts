@@ -8,7 +8,7 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
-import { ChangedError, NoRoomError, RefusedError, RingError } from "../../client/ring_error.ts";
+import { ChangedError, NoSpaceError, RefusedError, RingError } from "../../client/ring_error.ts";
 import { UploadLimit, uploadsMax } from "../../client/upload_limit.ts";
 import { listedFilesMax, type PreviewFacts } from "../../protocol/change_list.ts";
 import { orderChanges } from "../../protocol/change_order.ts";
@@ -225,9 +225,9 @@ class Sender {
   /**
    * Uploads files to the staging area, and yields the failures.
    *
-   * A full server makes room for a file only if the rest of the change fits, too. That rest is too high at first: it
-   * counts parallel uploads that have their room already, and files that an earlier try has left. So files without room
-   * are tried again one after the other, with the exact rest.
+   * A full server makes space for a file only if the rest of the change fits, too. That rest is too high at first: it
+   * counts parallel uploads that have their space already, and files that an earlier try has left. So files without
+   * space are tried again one after the other, with the exact rest.
    */
   async *#stageFiles(uploads: readonly Upload[], progress: Progress): AsyncGenerator<Failure, void, void> {
     const remote = this.#remote;
@@ -251,17 +251,17 @@ class Sender {
     const put = stageBy((client, step) =>
       this.#putFile(client, step, { progress, stages: true, following: restAfter(step) })
     );
-    const withoutRoom = new Map<Upload, Failure>();
+    const withoutSpace = new Map<Upload, Failure>();
     for await (const failure of remote.each(uploads, { act: put, sizeOf, limit: this.#limit })) {
       if (failure === undefined) continue;
-      const isRetried = failure.error instanceof NoRoomError && uploads.length > 1 && !failure.step.source;
-      if (isRetried) withoutRoom.set(failure.step, failure);
+      const isRetried = failure.error instanceof NoSpaceError && uploads.length > 1 && !failure.step.source;
+      if (isRetried) withoutSpace.set(failure.step, failure);
       else yield failure;
     }
     // The PUTs below report the files that fail here.
-    await Array.fromAsync(remote.each([...withoutRoom.keys()], { act: stageBy(findStaged) }));
+    await Array.fromAsync(remote.each([...withoutSpace.keys()], { act: stageBy(findStaged) }));
     let hasFailed = false;
-    for (const [step, refusal] of withoutRoom) {
+    for (const [step, refusal] of withoutSpace) {
       if (this.#staged.has(step)) continue;
       const failure: Failure | undefined = hasFailed ? refusal : await remote.ask((client) => put(client, step));
       hasFailed = failure !== undefined;

@@ -229,7 +229,7 @@ export class Logins {
     { user, computer = "", stays }: Pick<Secret, "user" | "computer"> & { readonly stays: boolean },
   ): Promise<Pick<SessionOptions, "nonce" | "seconds">> {
     await this.#endStored(request);
-    await this.#makeRoom(user);
+    await this.#makeSpace(user);
     const [id, since] = [makeNonce().slice(0, loginIdDigits), Date.now()];
     const seconds = stays ? staySeconds : sessionSeconds;
     const body = encodeLogin({
@@ -381,7 +381,7 @@ export class Logins {
   }
 
   /** Deletes the logins that do not work any more, and the oldest ones if a login of `user` would be too many. */
-  async #makeRoom(user: string | undefined): Promise<void> {
+  async #makeSpace(user: string | undefined): Promise<void> {
     const stored = await this.#readAll() ?? [];
     const current = this.#current(stored);
     const own = current.filter((login) => login.user === user);

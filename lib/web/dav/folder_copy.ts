@@ -102,7 +102,7 @@ export class FolderCopy {
     return `. Already changed: ${shown}${more}`;
   }
 
-  /** Makes room for a MOVE in several steps, and notes that it has begun. */
+  /** Makes space for a MOVE in several steps, and notes that it has begun. */
   async #beginMove(copying: FolderCopying): Promise<void> {
     const { from, to, isRepeated } = copying;
     if (isRepeated) return;
@@ -113,7 +113,7 @@ export class FolderCopy {
   }
 
   /**
-   * Makes room for a COPY in several steps: the links and passwords of the old folder must not count for the first
+   * Makes space for a COPY in several steps: the links and passwords of the old folder must not count for the first
    * copies. A bucket has no versions, so its files stay until they are replaced.
    */
   async #beginCopy(copying: FolderCopying): Promise<void> {

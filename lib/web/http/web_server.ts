@@ -325,7 +325,7 @@ export class WebServer {
           return chosen === undefined ? context : secureContexts.getOrInsertComputed(chosen, contextOf);
         },
         certified: this.#certified?.promise,
-        offersHttp2: this.#budget?.hasRoomFor(this.#handshaking.size) ?? false,
+        offersHttp2: this.#budget?.hasSpaceFor(this.#handshaking.size) ?? false,
         withinMs: this.#headMs,
         onSilence: () => this.#context.traffic.refusals.note("silence"),
       });

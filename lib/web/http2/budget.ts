@@ -55,7 +55,7 @@ export class Budget {
   }
 
   /** Whether so many more connections may use HTTP/2. */
-  hasRoomFor(connections: number): boolean {
+  hasSpaceFor(connections: number): boolean {
     const { connectionsMax, waitingMax } = this.#limits;
     return this.connections + connections <= connectionsMax && this.#waiting < waitingMax / 4;
   }

@@ -16,7 +16,7 @@ export const innerIp = "127.0.0.1";
 /** How many bytes of replies may be on their way to the client's socket. */
 const unsentBytesMax = 64 * 1024;
 
-/** Room for the heads of their frames, so that one read gets all. */
+/** Space for the heads of their frames, so that one read gets all. */
 const framingBytes = 4096;
 
 /**

@@ -101,7 +101,7 @@ export class Stream implements Claim {
     this.#turn.resolve(undefined);
   }
 
-  /** Answers without the handler, and without a body that would need room in the budget. */
+  /** Answers without the handler, and without a body that would need space in the budget. */
   refuse(): void {
     this.#turn.resolve({ status: 503 });
   }

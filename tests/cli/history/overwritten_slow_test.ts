@@ -9,7 +9,7 @@ import { askPage, contents } from "../trash/household.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 
 const photoBytes = 200_000;
-const roomBytes = 20 * photoBytes;
+const spaceBytes = 20 * photoBytes;
 const keepAtLeastMs = 7 * 86_400_000;
 
 const names = Array.from({ length: 12 }, (_, n) => `Pictures/${n}.jpg`);
@@ -53,15 +53,15 @@ async function problemsOf(owner: Owner) {
 
 const limits = {
   "on a disk": { onDisk: true, server: {} },
-  "with a quota": { onDisk: true, server: { bytesMax: roomBytes } },
-  "in memory": { onDisk: false, server: { bytesMax: roomBytes } },
+  "with a quota": { onDisk: true, server: { bytesMax: spaceBytes } },
+  "in memory": { onDisk: false, server: { bytesMax: spaceBytes } },
 };
 
 for (const [where, { onDisk, server }] of Object.entries(limits)) {
   const limit = ({ ring }: Owner) =>
     "bytesMax" in server
       ? undefined
-      : new SmallDisk(ring.directories[0] ?? "", { freeBytes: roomBytes, isReported: true });
+      : new SmallDisk(ring.directories[0] ?? "", { freeBytes: spaceBytes, isReported: true });
 
   testAsOwner(`dropped photos are a problem, and come back from a backup, ${where}`, async (owner) => {
     using _ = limit(owner);
@@ -148,12 +148,12 @@ testAsOwner("a large deletion says that --keep-at-least keeps its room", async (
 
 testAsOwner("a full disk without protected files does not blame --keep-at-least", async (owner) => {
   using _ = new SmallDisk(owner.ring.directories[0] ?? "", { freeBytes: 0, isReported: true });
-  const film = { size: roomBytes, body: new Uint8Array(roomBytes) };
+  const film = { size: spaceBytes, body: new Uint8Array(spaceBytes) };
   await assertRejects(() => owner.context().ask((client) => client.put("film", film)), Error, "on this server's disk");
 }, { onDisk: true, server: { keepAtLeastMs } });
 
 testAsOwner("a folder fits on a full disk if an earlier try has left most of its files there", async (owner) => {
-  using _ = new SmallDisk(owner.ring.directories[0] ?? "", { freeBytes: roomBytes, isReported: true });
+  using _ = new SmallDisk(owner.ring.directories[0] ?? "", { freeBytes: spaceBytes, isReported: true });
   await putPhotos(owner);
   await owner.run("delete Pictures/");
   const edited = names.map((name) => [name, name.padStart(photoBytes)] as const);

@@ -262,7 +262,7 @@ function entriesIn(files: readonly FakeFile[], folder: string): unknown[] {
 async function answerPut(
   request: IncomingMessage,
   response: ServerResponse,
-  { gate, bytesBeforeGate, hasRoom }: FakeRing,
+  { gate, bytesBeforeGate, hasSpace }: FakeRing,
 ): Promise<void> {
   let taken = 0;
   for await (const chunk of request.iterator({ destroyOnReturn: false })) {
@@ -271,7 +271,7 @@ async function answerPut(
   }
   await gate;
   request.resume();
-  if (hasRoom) return void response.writeHead(201, { "Ring-Copies": "1" }).end();
+  if (hasSpace) return void response.writeHead(201, { "Ring-Copies": "1" }).end();
   response.writeHead(507, { "Content-Type": "application/problem+json" });
   response.end(JSON.stringify({ status: 507, detail: "There is no room on this disk" }));
 }
@@ -284,7 +284,7 @@ export class FakeRing implements AsyncDisposable {
   gate: Promise<void> = Promise.resolve();
   /** How many bytes of an upload are read while the gate is closed. The first chunk is always read. */
   bytesBeforeGate = 0;
-  hasRoom = false;
+  hasSpace = false;
   /** How often a page has asked for the health. */
   healthRequests = 0;
   #health: Health | undefined;

@@ -93,7 +93,7 @@ Deno.test({
     withScene({ servers: 1 }, async (ring, { page }) => {
       const { promise: gate, resolve: open } = Promise.withResolvers<void>();
       const size = 40 * 1024 * 1024;
-      Object.assign(ring, { gate, bytesBeforeGate: size / 2, hasRoom: true });
+      Object.assign(ring, { gate, bytesBeforeGate: size / 2, hasSpace: true });
       const path = await Deno.makeTempFile({ suffix: ".bin" });
       try {
         await Deno.truncate(path, size);

@@ -41,7 +41,7 @@ export async function waitForEquality(watched: WatchedPage, servers: number, has
 /** Opens the page of a server that stores and deletes every file except `refused.txt`. */
 export async function withRefusal(act: (watched: WatchedPage) => Promise<void>): Promise<void> {
   await using ring = await FakeRing.create(1);
-  ring.hasRoom = true;
+  ring.hasSpace = true;
   ring.files = ["a.txt", "refused.txt"].map((name) => fakeFile(name, 1, Date.now()));
   const browser = await openBrowser();
   await using watched = await WatchedPage.open(browser, `${ring.servers[0]?.origin}/_ring/`);

@@ -12,7 +12,7 @@ Deno.test({
     withScene({ servers: 1 }, async (ring, watched) => {
       const { page } = watched;
       const { promise: gate, resolve: open } = Promise.withResolvers<void>();
-      Object.assign(ring, { gate, hasRoom: true });
+      Object.assign(ring, { gate, hasSpace: true });
       const folder = await Deno.makeTempDir();
       try {
         for (const name of ["a", "b", "c", "d", "e"]) {
@@ -55,7 +55,7 @@ Deno.test({
   fn: () =>
     withScene({ servers: 1, files: 3 }, async (ring, watched) => {
       const { page } = watched;
-      Object.assign(ring, { hasRoom: true });
+      Object.assign(ring, { hasSpace: true });
       const json = { undoBytes: 1_000_000, mounts: ["photos/"] };
       await page.route("**/status.json", (route) => route.fulfill({ json }));
       await page.reload();

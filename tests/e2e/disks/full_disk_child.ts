@@ -107,7 +107,7 @@ store.close();
 /** Stores small files until one is refused. */
 function fill(): void {
   for (const start = stored; stored - start < filesMax; stored++) {
-    if (store.lacksRoomFor("small", inlineBytesMax) !== undefined) return;
+    if (store.lacksSpaceFor("small", inlineBytesMax) !== undefined) return;
     const summary = store.summary();
     const body = bytesOf(inlineBytesMax, stored);
     const [answer] = store.write([inline(`small/${stored}`, { body })]);

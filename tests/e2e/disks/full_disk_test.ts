@@ -55,7 +55,7 @@ const cases = [...disks.flatMap((disk) => tests.map((test) => ({ disk, ...test }
 }, {
   disk: largerDisk,
   what: "saves its members again and again on",
-  child: "./taken_room_child.ts",
+  child: "./taken_space_child.ts",
   flags: ["--allow-sys"],
 }];
 for (const { disk, what, child: module, flags = [] } of cases) {

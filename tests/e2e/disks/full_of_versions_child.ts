@@ -24,7 +24,7 @@ for (const size of [inlineBytesMax, 1024 * 1024, 5000, 300_000]) {
     await store.sync();
     const what = `${written} bytes in files of ${size}`;
     assertEquals(answer?.outcome, "stored", what);
-    assertEquals([store.isFull, store.lacksRoomFor("new", size)], [false, undefined], what);
+    assertEquals([store.isFull, store.lacksSpaceFor("new", size)], [false, undefined], what);
   }
 }
 for (const { sha256 } of store.scan({ limit: 100, tombstones: false })) {

@@ -365,7 +365,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
   {
     name: "a mirror downloads a file that does not fit",
     rule: "equal",
-    file: "lib/sync/mirror/act/download_room.ts",
+    file: "lib/sync/mirror/act/download_space.ts",
     find: "taken + bytes <= freeBytes",
     replace: "true",
   },

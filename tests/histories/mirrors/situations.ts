@@ -315,7 +315,7 @@ interface MakeRoom {
 }
 
 /** Ignores a folder to make room. The mirror has to say whether the ring has its files, also after a restart. */
-const makeRoom: MachineKind<MakeRoom> = {
+const makeSpace: MachineKind<MakeRoom> = {
   weight: 3,
   choose: (dice) => ({
     contents: [dice.content(), dice.content()],
@@ -399,7 +399,7 @@ export const situations: Readonly<Record<string, MachineKind>> = {
   staleDatabase,
   renameDatabase,
   loseVersion,
-  makeRoom,
+  makeSpace,
   photos,
   movePlace,
 };

@@ -205,7 +205,7 @@ const forget: TroubleKind = {
       home.hasLostNotes ||= home.isSplit;
       home.knowList.clear();
       for (const text of ring.servers.map(texts.unwatched)) noteWorse(text, { home, status });
-      if (home.full?.server === server) makeRoom(home);
+      if (home.full?.server === server) makeSpace(home);
       const only = [...home.files.keys()].filter((name) => ring.live.every(({ store }) => !store.look(name)));
       for (const name of only) home.files.delete(name);
       if (home.unfinishedSources.has(server)) home.missing ??= { knownTo: new Set() };
@@ -290,7 +290,7 @@ const fill: TroubleKind = {
     if (home.full === undefined && (!home.isCalm || server.store.storedVersionBytes > 0)) return undefined;
     return async () => {
       actor.say(`# the disk of ${home.full ? `${home.full.server.name} has room again` : `${server.name} is full`}`);
-      if (home.full !== undefined) return makeRoom(home);
+      if (home.full !== undefined) return makeSpace(home);
       await server.stop();
       home.full = { server, disk: fillDisk(server) };
       await startAndMeet(server, home);
@@ -311,7 +311,7 @@ function fillDisk({ directory }: Server): Disposable {
   return disk;
 }
 
-function makeRoom(home: Household): void {
+function makeSpace(home: Household): void {
   home.full?.disk[Symbol.dispose]();
   home.full = undefined;
 }

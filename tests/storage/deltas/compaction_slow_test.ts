@@ -44,7 +44,7 @@ async function visitChain(directory: string, body: (store: DiskStore) => Promise
 }
 
 /** Lets all disks report that they are almost full. */
-function withoutRoom(): Disposable {
+function withoutSpace(): Disposable {
   const original = Object.getOwnPropertyDescriptor(DiskSpace.prototype, "bytesLeft") ?? {};
   Object.defineProperty(DiskSpace.prototype, "bytesLeft", { get: () => 10_000_000 });
   return { [Symbol.dispose]: () => Object.defineProperty(DiskSpace.prototype, "bytesLeft", original) };
@@ -103,7 +103,7 @@ testInDirectory("a purge leaves only the contents of other files, as soon as the
     await remove(store, "b");
     await remove(store, "a", { purges: true });
     {
-      using _ = withoutRoom();
+      using _ = withoutSpace();
       await assertCompacted(store, directory, chain);
     }
     await assertCompacted(store, directory, [whole(first)]);
@@ -200,7 +200,7 @@ testInDirectory("whole versions are converted to format 8, and back to 7", async
   assert(recovered.versionBytes < 2 * pieceBytesMax);
   await assertCompacted(recovered, directory, chain).finally(() => recovered.close());
   {
-    using _ = withoutRoom();
+    using _ = withoutSpace();
     await assertRejects(() => expandData(directory), StoreOpenError, "free disk space");
   }
   assertEquals(formatIn(directory), 8);

@@ -12,11 +12,11 @@ import { asideTexts } from "./folder_texts.ts";
 function asideIn(root: string) {
   const world = { date: Date.parse("2026-12-19T23:00Z"), free: 1000 };
   const clock = { ...systemClock, date: () => world.date, now: () => world.date };
-  const aside = new AsideFiles(root, { clock, roomOf: () => ({ total: 1000, free: world.free }) });
+  const aside = new AsideFiles(root, { clock, spaceOf: () => ({ total: 1000, free: world.free }) });
   const add = (name: string, text: string) => aside.add(name, (path) => Deno.writeTextFileSync(path, text));
   const pass = (days: number) => {
     world.date += days * 86_400_000;
-    aside.sweep({ checksRoom: true });
+    aside.sweep({ checksSpace: true });
   };
   return { aside, world, add, pass };
 }
@@ -76,7 +76,7 @@ for (const [free, bytes, expected] of rooms) {
     aside.takeLines("");
     world.free = free;
     if (bytes === 0) pass(1);
-    else aside.makeRoom(bytes);
+    else aside.makeSpace(bytes);
     assertEquals(asideTexts(directory.path).map(([name]) => name).join(""), expected);
     const files = expected === "" ? '3 files: "a", "b", "c"' : '2 files: "a", "b"';
     const line = `The disk is short of room, so x/.ring/replaced no longer keeps its oldest ${files}`;
@@ -111,7 +111,7 @@ Deno.test("age and number end a database that has not changed, and a lack of roo
   assertEquals(kept(), "1345");
   add("a", "a plain file");
   world.free = 9;
-  aside.makeRoom(20);
+  aside.makeSpace(20);
   assertEquals(kept(), "1345");
   world.free = 1000;
   pass(1);

@@ -7,9 +7,9 @@ const limits = { connectionsMax: 4, streamsMax: 4, ownStreams: 2, waitingMax: 8 
 Deno.test("the budget has room for another connection when one has closed", () => {
   const budget = new Budget(limits);
   const first = budget.open();
-  assertEquals([budget.hasRoomFor(3), budget.hasRoomFor(4)], [true, false]);
+  assertEquals([budget.hasSpaceFor(3), budget.hasSpaceFor(4)], [true, false]);
   budget.close(first);
-  assert(budget.hasRoomFor(4));
+  assert(budget.hasSpaceFor(4));
 });
 
 Deno.test("the budget keeps its limits, and lets no stream wait that could start", () => {

@@ -3,7 +3,7 @@
  * Each day has a few folders there, such as `2026-12-19` and `2026-12-19 2`, and a later folder has the later copy of a
  * name.
  *
- * A copy ends for three reasons only: it is 30 days old, its name gets a fourth copy, or the disk is short of room.
+ * A copy ends for three reasons only: it is 30 days old, its name gets a fourth copy, or the disk is short of space.
  * The first two also end the unchanged databases of `aside_databases.ts`. A program may still have those open.
  */
 import { dirname } from "node:path";
@@ -33,13 +33,15 @@ const spare = { share: 1 / 100, bytesMax: 100_000_000 };
 /** Downloads leave that share free for the mirror's state, but at most so many bytes. */
 const reserveBytesMax = 8_000_000;
 
-/** How often the age of the copies and the free room are checked, in milliseconds. */
+/** How often the age of the copies and the free space are checked, in milliseconds. */
 const sweepMs = 10_000;
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** The size of a disk, and its free room, in bytes. Some file systems in user space report neither: then both are 0. */
-export interface DiskRoom {
+/**
+ * The size of a disk, and its free space, in bytes. Some file systems in user space report neither: then both are 0.
+ */
+export interface FreeSpace {
   readonly total: number;
   readonly free: number;
 }
@@ -65,22 +67,22 @@ export class AsideFiles {
   readonly databases: AsideDatabases;
   readonly #path: string;
   readonly #clock: Clock;
-  readonly #roomOf: (path: string) => DiskRoom;
+  readonly #spaceOf: (path: string) => FreeSpace;
   /** The names of the copies that have come or gone since {@linkcode takeLines}. */
   readonly #news: Record<"added" | "surplus" | "givenUp", string[]> = { added: [], surplus: [], givenUp: [] };
   #sweptAt = -Infinity;
 
   /** `root` is the folder of the mirror. */
-  constructor(root: string, { clock, roomOf = measureDisk }: { clock: Clock; roomOf?: (path: string) => DiskRoom }) {
+  constructor(root: string, { clock, spaceOf = measureDisk }: { clock: Clock; spaceOf?: (path: string) => FreeSpace }) {
     this.#path = `${root}/${asideFolder}`;
     this.databases = new AsideDatabases(root);
     this.#clock = clock;
-    this.#roomOf = roomOf;
+    this.#spaceOf = spaceOf;
   }
 
-  /** The room for downloads: negative if the reserve is short, and `Infinity` if it is unknown. */
+  /** The space for downloads: negative if the reserve is short, and `Infinity` if it is unknown. */
   get freeBytes(): number {
-    const { total, free } = this.#roomOf(dirname(this.#path));
+    const { total, free } = this.#spaceOf(dirname(this.#path));
     return total === 0 ? Infinity : free - reserveOf(total);
   }
 
@@ -122,10 +124,10 @@ export class AsideFiles {
   }
 
   /**
-   * Removes the copies that are too old, and with `checksRoom` the oldest ones if the disk is short. Call this
+   * Removes the copies that are too old, and with `checksSpace` the oldest ones if the disk is short. Call this
    * regularly.
    */
-  sweep({ checksRoom }: { readonly checksRoom: boolean }): void {
+  sweep({ checksSpace }: { readonly checksSpace: boolean }): void {
     if (this.#clock.now() < this.#sweptAt + sweepMs) return;
     this.#sweptAt = this.#clock.now();
     for (const { path, day } of this.#listFolders()) {
@@ -138,16 +140,16 @@ export class AsideFiles {
         }
       }
     }
-    if (checksRoom) this.makeRoom(0);
+    if (checksSpace) this.makeSpace(0);
   }
 
   /** Gives up the oldest copies if the disk is too short for so many new bytes. Keeps all if that would not help. */
-  makeRoom(bytes: number): void {
+  makeSpace(bytes: number): void {
     if (this.#listFolders().length === 0) return;
-    const { total, free } = this.#roomOf(dirname(this.#path));
+    const { total, free } = this.#spaceOf(dirname(this.#path));
     const spareBytes = Math.min(total * spare.share, spare.bytesMax);
     if (total === 0 || free >= bytes + spareBytes) return;
-    // With twice the spare room, the disk is not short again at once.
+    // With twice the spare space, the disk is not short again at once.
     const copies = this.#findOldest(bytes + 2 * spareBytes - free) ??
       this.#findOldest(bytes + reserveOf(total) - free) ?? [];
     for (const copy of copies) {
@@ -230,7 +232,7 @@ function listCopies(folder: DayFolder, prefix: string): readonly Copy[] {
   });
 }
 
-function measureDisk(path: string): DiskRoom {
+function measureDisk(path: string): FreeSpace {
   try {
     // An import of `node:fs` would make every client start 20 ms later.
     const { blocks, bavail, bsize } = process.getBuiltinModule("node:fs").statfsSync(path);

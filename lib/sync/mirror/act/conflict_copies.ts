@@ -108,7 +108,7 @@ export class ConflictCopies {
     const { remote, report, tree, ring, place } = this.#parts;
     const { sha256, modified = stampMillis(record.stamp) } = record;
     const write = async (path: string, copy: string) => {
-      using _ = await this.#books.room.admitCopy(name, record.size);
+      using _ = await this.#books.space.admitCopy(name, record.size);
       if (!await this.#download(record, path)) return false;
       if (tree.traits.keepsModes) {
         // A file that only its owner can read gets no copy that others can.

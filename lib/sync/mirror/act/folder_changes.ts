@@ -142,7 +142,7 @@ export class FolderChanges {
   async #carryOut(planned: readonly FolderStep[], contents: Contents): Promise<void> {
     const { remote, report, path, tree } = this.#parts;
     if (planned.length === 0) return;
-    using admitted = await this.#books.room.admit(planned);
+    using admitted = await this.#books.space.admit(planned);
     const steps = await this.databases.prepare(admitted.steps, contents);
     const gets = steps.filter((step) => step.type === "get");
     const erasures = steps.filter((step) => step.type === "erase");

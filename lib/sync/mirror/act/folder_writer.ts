@@ -204,7 +204,7 @@ export class FolderWriter {
       const facts = tree.findFacts(name + ending);
       return facts ? { ending, facts, path: tree.pathOf(name + ending), copy: this.newTemporaryPath() } : [];
     });
-    this.aside.makeRoom(files.reduce((sum, { facts }) => sum + facts.size, 0));
+    this.aside.makeSpace(files.reduce((sum, { facts }) => sum + facts.size, 0));
     const database = await databases.prepare(name, { files, movedAt: this.#clock.date() });
     try {
       for (const file of files) await this.#copy(file, file.copy);

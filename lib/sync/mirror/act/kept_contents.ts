@@ -2,7 +2,7 @@
 import { inlineBytesMax } from "../../../ring/file_record.ts";
 import { keptBytesMax, keptOverheadBytes } from "../../folder/read_file.ts";
 
-/** The bytes of files by their names. A file that finds no room is read again for its upload. */
+/** The bytes of files by their names. A file that finds no space is read again for its upload. */
 export class KeptContents {
   readonly #files = new Map<string, { readonly sha256: string; readonly body: Uint8Array }>();
   #bytes = 0;

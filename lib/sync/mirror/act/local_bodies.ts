@@ -1,7 +1,7 @@
 /**
  * The large files of servers on this machine. A mirror copies them from the disk, which is much faster than over a
- * connection. btrfs and XFS copy a file by sharing its blocks (a reflink), so there it needs its room only once. Unlike
- * with a hard link, a program that writes into one file does not change the other.
+ * connection. btrfs and XFS copy a file by sharing its blocks (a reflink), so there it needs its space only once.
+ * Unlike with a hard link, a program that writes into one file does not change the other.
  *
  * - A file from the ring is a copy of the server's body (`lib/storage/bodies/large_bodies.ts`).
  * - After a file was put on such a disk, the server's body is replaced by a copy of the file. The other way round would
@@ -49,7 +49,7 @@ export class LocalBodies {
     return this.#sharing.length > 0;
   }
 
-  /** Whether a copy of this body needs no room. */
+  /** Whether a copy of this body needs no space. */
   canShare(body: Body): boolean {
     return findBodies(this.#sharing, body).length > 0;
   }

@@ -11,7 +11,7 @@ import type { WatchFs } from "../../folder/folder_events.ts";
 import { localFailure } from "../../local_error.ts";
 import type { Report } from "../../report.ts";
 import { FileChangedError } from "../../send/put_file.ts";
-import { DownloadRoom, NoRoomError } from "../act/download_room.ts";
+import { DownloadSpace, NoSpaceError } from "../act/download_space.ts";
 import type { FolderWriter } from "../act/folder_writer.ts";
 import { KeptContents } from "../act/kept_contents.ts";
 import type { LocalBodies } from "../act/local_bodies.ts";
@@ -88,8 +88,8 @@ export type Progress =
   /** A rule leaves out the file of the ring, although the user has not chosen that. */
   | { readonly type: "leftInRing"; readonly reason: string };
 
-/** Why a file waits: a sentence, or the room that it needs. */
-export type WaitReason = string | NoRoomError;
+/** Why a file waits: a sentence, or the space that it needs. */
+export type WaitReason = string | NoSpaceError;
 
 /** The record of such a name. The optional fields outlast its states, until the name is settled. */
 export interface Pending {
@@ -116,7 +116,7 @@ const queued: Pending = { progress: { type: "queued" } };
 /** The names of one mirror that are not equal on both sides. */
 export class Bookkeeping {
   readonly contents = new KeptContents();
-  readonly room: DownloadRoom;
+  readonly space: DownloadSpace;
   /** The names that have become equal since the start, and the bytes of their files. */
   readonly done = { files: 0, bytes: 0 };
   readonly #parts: MirrorParts;
@@ -129,7 +129,7 @@ export class Bookkeeping {
 
   constructor(parts: MirrorParts) {
     this.#parts = parts;
-    this.room = new DownloadRoom(parts, this);
+    this.space = new DownloadSpace(parts, this);
   }
 
   /** The names that have a record. Those that have only changed are in the changes of the folder or of the ring. */
@@ -317,7 +317,7 @@ export class Bookkeeping {
    */
   postpone(name: string, error: unknown): void {
     if (error instanceof FileChangedError) this.planAgain(name);
-    else if (error instanceof NoRoomError) this.#wait(name, error);
+    else if (error instanceof NoSpaceError) this.#wait(name, error);
     else this.#wait(name, this.#parts.notes.explain(name, error), { error });
   }
 

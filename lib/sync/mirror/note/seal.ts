@@ -65,7 +65,7 @@ export class Seal {
     return this.#read() === this.#facts;
   }
 
-  /** Gives the seal another date, unless it is broken. This needs no room on the disk. */
+  /** Gives the seal another date, unless it is broken. This needs no space on the disk. */
   renew(): void {
     if (!this.isIntact) return;
     const date = randomInt(secondsMin, secondsMax);

@@ -1,5 +1,5 @@
 /**
- * Holds back the deletions that a server of an older release could not undo, as it lacks the room for their versions.
+ * Holds back the deletions that a server of an older release could not undo, as it lacks the space for their versions.
  * Nobody watches a mirror, so it cannot ask. Later servers keep whatever is deleted, so nothing is held back there.
  */
 import { describeAbsence } from "../../../ring/abilities.ts";

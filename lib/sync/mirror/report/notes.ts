@@ -1,6 +1,6 @@
 /** The notes of a mirror. It runs for weeks and tries again and again, so it must not repeat itself. */
 import { basename } from "node:path";
-import { NoRoomError } from "../../../client/ring_error.ts";
+import { NoSpaceError } from "../../../client/ring_error.ts";
 import { quoteText } from "../../../protocol/records/name.ts";
 import type { MirrorEvent } from "../../../protocol/requests.ts";
 import { BoundedMap } from "../../../runtime/bounded_map.ts";
@@ -62,7 +62,7 @@ export class Notes {
 
   /** Prints why a file waits. The long advice of a full server is printed only for the first file. */
   reportWaiting(name: string, { text, error }: { readonly text: string; readonly error: unknown }): void {
-    if (!(error instanceof NoRoomError) || this.isRecent(text)) return this.warn(text);
+    if (!(error instanceof NoSpaceError) || this.isRecent(text)) return this.warn(text);
     if (this.isRecent(error.reason)) return this.warn(`No room for ${quoteText(name)} either`);
     this.warn(text);
     this.#noted.set(error.reason, this.#clock.now());

@@ -19,7 +19,7 @@ const stuckMs = 10_000;
 /** The same for a database: a person who works with one commits every few seconds. */
 const busyDatabaseMs = 3_600_000;
 
-/** The missing room is told again when it has changed by this share: the free room changes all the time. */
+/** The missing space is told again when it has changed by this share: the free space changes all the time. */
 const newsShare = 1 / 4;
 
 /** The verdict about a name that was passed over: a reason, or that it is not stuck, or not yet. */
@@ -37,7 +37,7 @@ export class StuckFiles {
   readonly #books: Bookkeeping;
   /** The files of the folder that wait for their rest, and since when. */
   #waitingSince = new Map<string, number>();
-  /** The missing room that the user was told last. */
+  /** The missing space that the user was told last. */
   #missingBytes = 0;
 
   constructor(parts: MirrorParts, books: Bookkeeping) {
@@ -79,7 +79,7 @@ export class StuckFiles {
     this.reasons = found;
   }
 
-  /** Says how much room is missing for files that need these bytes, if that is news. Returns the reason for each. */
+  /** Says how much space is missing for files that need these bytes, if that is news. Returns the reason for each. */
   #tellShortage(needs: ReadonlyMap<string, number>): string {
     const { writer, notes } = this.#parts;
     const [first] = needs.keys();

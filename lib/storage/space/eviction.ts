@@ -1,5 +1,5 @@
 /**
- * Room: decides what a store gives up when its disk is too full for a write. There is one order for all writes:
+ * Eviction: decides what a store gives up when its disk is too full for a write. There is one order for all writes:
  *
  * 1. A write that cannot fit is refused, and nothing is dropped for it.
  * 2. Leftovers go first: the parts of interrupted uploads, bodies whose records have not come, and thumbnails.
@@ -9,7 +9,7 @@
  *    takes no last copy. A preview evicts older previews before it takes one.
  * 4. A write without new content uses the reserve instead (`disk_space.ts`).
  *
- * A question whether there is room drops nothing, and neither does a disk that others have filled.
+ * A question whether there is space drops nothing, and neither does a disk that others have filled.
  */
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import type { BodyCleaner } from "../body.ts";
@@ -33,17 +33,17 @@ import {
   lastGroupFor,
   takeCensusNow,
 } from "../versions/version_choice.ts";
-import { marginOf, type StoreRoom } from "../versions/version_rules.ts";
+import { marginOf, type StoreSpace } from "../versions/version_rules.ts";
 import type { VersionTable } from "../database/version_table.ts";
 
-/** The least room that a write needs, in bytes: the pages of one transaction, in the log and in the database. */
+/** The least space that a write needs, in bytes: the pages of one transaction, in the log and in the database. */
 const writeBytesMin = 32 * 1024;
 
 /** One step drops versions for this share of a write, and for at least so many bytes of it. */
 const stepShare = 1 / 16;
 const stepBytesMin = 1024 * 1024;
 
-/** The most room that a folder leaves free if it cannot fit, in bytes: enough for all writes that are under way. */
+/** The most space that a folder leaves free if it cannot fit, in bytes: enough for all writes that are under way. */
 const slackBytesMax = 32 * 1024 * 1024;
 
 /** A body is a leftover if it has waited this long for its record, in milliseconds. A write takes less time. */
@@ -59,8 +59,8 @@ const censusPause = 20;
 const measuredMs = 1000;
 const measuredBytes = 64 * 1024;
 
-/** The parts of a store that {@linkcode Room} uses. */
-export interface RoomOptions {
+/** The parts of a store that {@linkcode Eviction} uses. */
+export interface EvictionOptions {
   readonly space: DiskSpace;
   readonly bodies: BodyFiles;
   readonly cleaner: BodyCleaner;
@@ -71,16 +71,16 @@ export interface RoomOptions {
   readonly totals: () => RecordTotals;
   /** The most bytes of files that are allowed. */
   readonly quotaBytes: number;
-  /** Drops versions, and entries of the log that have no room, durably. Returns whether there was anything to drop. */
+  /** Drops versions, and entries of the log that have no space, durably. Returns whether there was anything to drop. */
   readonly drop: (chosen: readonly Droppable[]) => boolean;
   /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
 }
 
-/** The room that a write needs, in bytes. */
+/** The space that a write needs, in bytes. */
 export interface Need {
   readonly bytes: number;
-  /** Versions make room only if they have so many more: for the rest of a deploy. */
+  /** Versions make space only if they have so many more: for the rest of a deploy. */
   readonly besides?: number;
   /** The last group of versions that may go; all if absent. */
   readonly upTo?: Group;
@@ -99,9 +99,9 @@ interface KnownCensus extends Census {
   refused?: { readonly bytes: number; readonly upTo: Group };
 }
 
-/** The room on the disk of one store. */
-export class Room {
-  readonly #options: RoomOptions;
+/** The space on the disk of one store. */
+export class Eviction {
+  readonly #options: EvictionOptions;
   /** The last census, as a cache: a full store is asked every second. */
   #census: KnownCensus | undefined;
   /** The last measure of the disk, as a cache: each write needs one. */
@@ -111,7 +111,7 @@ export class Room {
   /** The bytes of the rows of unfinished uploads, as a cache; absent if they may have changed. */
   #unfinished: { staged?: number; parts?: number } = {};
 
-  constructor(options: RoomOptions) {
+  constructor(options: EvictionOptions) {
     this.#options = options;
   }
 
@@ -143,8 +143,8 @@ export class Room {
   }
 
   /**
-   * The part of the following files that needs room now. So a folder that cannot fit is refused before the disk is full.
-   * There, its last records would take the room of versions, and so would its copies at other servers.
+   * The part of the following files that needs space now. So a folder that cannot fit is refused before the disk is
+   * full. There, its last records would take the space of versions, and so would its copies at other servers.
    */
   #bytesAhead({ following = 0 }: NewBody): number {
     if (following === 0 || following === Infinity) return 0;
@@ -159,16 +159,16 @@ export class Room {
   }
 
   /**
-   * Yields each time that a write should be tried: at once if the disk has room, and again after each thing that was
+   * Yields each time that a write should be tried: at once if the disk has space, and again after each thing that was
    * dropped for it. If the write succeeds, the caller ends the loop.
    */
   *attempts(needOf: () => Need): Generator<void> {
     const { space } = this.#options;
     let drops = this.#drops;
     yield* this.#attemptsWithLeftovers();
-    // The log may have taken the room, or an earlier write the reserve.
+    // The log may have taken the space, or an earlier write the reserve.
     if (space.shrinkLog() && !space.isFull) yield;
-    // Another upload may have made room since the last attempt began.
+    // Another upload may have made space since the last attempt began.
     while (drops !== this.#drops || this.#dropAbandoned(needOf().bytes) || this.#dropVersions(needOf())) {
       drops = this.#drops;
       if (!space.isFull) yield;
@@ -211,14 +211,14 @@ export class Room {
     const [{ size, following = 0, forPreview }, upTo] = [body, lastGroupFor(body)];
     if (size === undefined) return { bytes: writeBytesMin, upTo };
     if (writer === undefined) return { bytes: size, besides: following, upTo, forPreview };
-    // The other uploads have to fit, too: they might take the room.
+    // The other uploads have to fit, too: they might take the space.
     const rest = Math.max(following, this.#arrivingBytes(writer));
-    // Its record needs room, too.
+    // Its record needs space, too.
     return { bytes: writer.missingBytes + writeBytesMin, besides: rest, upTo, forPreview };
   }
 
-  /** Measures the room for files and versions together. This is quick, and may find less room than there is. */
-  measure(): StoreRoom {
+  /** Measures the space for files and versions together. This is quick, and may find less space than there is. */
+  measure(): StoreSpace {
     const { space, quotaBytes, now } = this.#options;
     const { bytes, versionBytes } = this.#options.totals();
     const usedBytes = bytes + versionBytes;
@@ -230,21 +230,21 @@ export class Room {
   }
 
   /**
-   * Measures the room before versions are dropped. Uploads that may never be finished, and thumbnails, take none of
+   * Measures the space before versions are dropped. Uploads that may never be finished, and thumbnails, take none of
    * it. Yields between its steps; the store may change meanwhile.
    */
-  *measureExactly(): Generator<void, StoreRoom> {
+  *measureExactly(): Generator<void, StoreSpace> {
     const { space, bodies, cleaner, thumbnails, records, versions } = this.#options;
     // If `noteUnfinished` is called between two steps, the next measure counts again.
     const unfinished = this.#unfinished;
     const staged = unfinished.staged ??= yield* versions.staged.count();
     const parts = this.#unfinished.parts ??= records.count(internalNames.parts).bytes;
     this.#disk.at = -Infinity;
-    const room = this.measure();
+    const measured = this.measure();
     const arriving = sumOf([...bodies.writers].map(({ writtenBytes }) => writtenBytes));
     const leftovers = thumbnails.bytes + this.#bytesOf(cleaner.awaitedFor(0)) + space.unusedBytes;
-    const freeBytes = room.freeBytes + staged + parts + arriving + leftovers;
-    return { ...room, freeBytes, fileBytes: room.fileBytes - parts };
+    const freeBytes = measured.freeBytes + staged + parts + arriving + leftovers;
+    return { ...measured, freeBytes, fileBytes: measured.fileBytes - parts };
   }
 
   /** Notes that staged files or parts of uploads may have been added, used or removed. */

@@ -200,7 +200,7 @@ testInDirectory(
       await makeHistory(store);
       using _ = new SmallDisk(directory, { freeBytes: 0, isReported: true });
       assertEquals(
-        [store.isFull, store.lacksRoomFor("a", 10), store.canHold({ size: 900 * kB })],
+        [store.isFull, store.lacksSpaceFor("a", 10), store.canHold({ size: 900 * kB })],
         [false, undefined, true],
       );
       await store.scrub("", 99);

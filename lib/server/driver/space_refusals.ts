@@ -1,4 +1,4 @@
-/** The answers to a write that has no room. None advises a purge: the write may be part of a restore. */
+/** The answers to a write that has no space. None advises a purge: the write may be part of a restore. */
 import type { Refusal } from "../../files/backend.ts";
 import { formatSize } from "../../status/units.ts";
 import { FileTooLargeError, type Lack, type NewBody, StoreFullError } from "../../storage/store.ts";
@@ -16,7 +16,7 @@ export function refusalForLack(lack: Lack, driver: StoreReader): Refusal {
   return { status: 507, error };
 }
 
-/** The answer to small files that would take the room of versions, although the rest of their change cannot fit. */
+/** The answer to small files that would take the space of versions, although the rest of their change cannot fit. */
 export function refuseSmallFiles(files: Pick<NewBody, "size" | "following">, driver: StoreReader): Refusal | undefined {
   const fits = !files.following || driver.read((store) => store.canHold({ ...files, isInline: true }));
   return fits ? undefined : refusalForLack("disk", driver);

@@ -9,19 +9,19 @@ import { batchBytesMax, type Group, groupSteps } from "./transfers.ts";
 const blockBytes = 4096;
 
 /** The error of a file that does not fit. `stuck_files.ts` tells the user about all of them at once. */
-export class NoRoomError extends Error {
+export class NoSpaceError extends Error {
   constructor(readonly file: string, readonly neededBytes: number) {
     super(`No room for ${file}`);
   }
 }
 
-/** The groups that do not fit. The others hold their room until this is disposed of. */
+/** The groups that do not fit. The others hold their space until this is disposed of. */
 interface Reservation extends Disposable {
   readonly refused: readonly Group<FolderStep>[];
 }
 
-/** The room for the downloads of one mirror. */
-export class DownloadRoom {
+/** The space for the downloads of one mirror. */
+export class DownloadSpace {
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
   /** The running batches, by the promises of their ends. */
@@ -34,31 +34,31 @@ export class DownloadRoom {
 
   /** Postpones the downloads that do not fit. A log waits together with its database. */
   async admit(planned: readonly FolderStep[]): Promise<Disposable & { readonly steps: readonly FolderStep[] }> {
-    const room = await this.#reserve(groupSteps(planned, (step) => this.#bytesOf(step)));
-    const refused = new Set(room.refused.flatMap(({ steps }) => steps));
-    for (const step of refused) this.#books.postpone(step.name, new NoRoomError(step.name, this.#bytesOf(step)));
-    return { ...room, steps: planned.filter((step) => !refused.has(step)) };
+    const space = await this.#reserve(groupSteps(planned, (step) => this.#bytesOf(step)));
+    const refused = new Set(space.refused.flatMap(({ steps }) => steps));
+    for (const step of refused) this.#books.postpone(step.name, new NoSpaceError(step.name, this.#bytesOf(step)));
+    return { ...space, steps: planned.filter((step) => !refused.has(step)) };
   }
 
-  /** Holds the room for the download of a conflict copy, or throws a {@linkcode NoRoomError}. */
+  /** Holds the space for the download of a conflict copy, or throws a {@linkcode NoSpaceError}. */
   async admitCopy(name: string, bytes: number): Promise<Disposable> {
-    const room = await this.#reserve([{ steps: [], bytes }]);
-    if (room.refused.length > 0) throw new NoRoomError(name, bytes);
-    return room;
+    const space = await this.#reserve([{ steps: [], bytes }]);
+    if (space.refused.length > 0) throw new NoSpaceError(name, bytes);
+    return space;
   }
 
   async #reserve(groups: readonly Group<FolderStep>[]): Promise<Reservation> {
     const { aside } = this.#parts.writer;
     const wanted = groups.reduce((sum, { bytes }) => sum + bytes, 0);
     const isLarge = groups.some(({ bytes }) => bytes > batchBytesMax);
-    // Two batches may each fit, but not both. The free room tells only when the first has arrived. Small files never
+    // Two batches may each fit, but not both. The free space tells only when the first has arrived. Small files never
     // wait for a film.
     const mustWait = () => {
       const others = [...this.#running.values()].filter((other) => isLarge || !other.isLarge);
       return others.length > 0 && others.reduce((sum, { bytes }) => sum + bytes, wanted) > aside.freeBytes;
     };
     while (wanted > 0 && mustWait()) await Promise.race(this.#running.keys());
-    if (wanted > 0) aside.makeRoom(wanted);
+    if (wanted > 0) aside.makeSpace(wanted);
     const freeBytes = Math.max(0, aside.freeBytes);
     const refused: Group<FolderStep>[] = [];
     let taken = 0;
@@ -75,13 +75,13 @@ export class DownloadRoom {
     return { refused, [Symbol.dispose]: end };
   }
 
-  /** The room that a step needs. The file that it replaces stays until the new one is complete. */
+  /** The space that a step needs. The file that it replaces stays until the new one is complete. */
   #bytesOf(step: FolderStep): number {
     const [{ writer, bodies, tree }, { name, sha256, record }] = [this.#parts, step];
     if (step.type === "erase" || sha256 === record.sha256) return 0;
     const copyBytes = step.keep ? tree.findFacts(name)?.size ?? 0 : 0;
     if (step.from !== undefined || bodies.canShare(record)) return copyBytes;
-    // An interrupted download has left a part, which takes its room already.
+    // An interrupted download has left a part, which takes its space already.
     const part = record.size >= piecedBytesMin ? ifFound(() => Deno.statSync(writer.keptPathOf(name))) : undefined;
     return copyBytes + Math.ceil(Math.max(0, record.size - (part?.size ?? 0)) / blockBytes) * blockBytes;
   }

@@ -1,5 +1,5 @@
 /**
- * Room: keeps the folder of a link within its limit, for all links and servers together.
+ * The quota of a link: keeps the folder of a link within its limit, for all links and servers together.
  *
  * A write that makes the folder larger needs a claim: a small internal file, with a name and a size.
  *
@@ -28,7 +28,7 @@ import { filesUnder, readJson, remove, sizeOf, storeJson } from "./parts.ts";
 /** How long the claim of a single write counts if its server has failed to delete it, in milliseconds. */
 const briefClaimMs = 10 * 60_000;
 
-/** How often a claim is tried while others hold the room, and the longest pause in between, in milliseconds. */
+/** How often a claim is tried while others hold the space, and the longest pause in between, in milliseconds. */
 const triesMax = 4;
 const pauseMsMax = 100;
 
@@ -53,7 +53,7 @@ interface StoredClaim {
 }
 
 /** The limits of all links, as one server enforces them. */
-export class Room {
+export class LinkQuota {
   readonly #backend: Files;
   /** The end of the last task in each queue. */
   readonly #turns = new Map<string, Promise<unknown>>();
@@ -81,7 +81,7 @@ export class Room {
    */
   async check(limit: Limit, size: number): Promise<number> {
     const left = limit.bytes - await bytesIn(this.#backend, limit.folder);
-    if (size > left) throw noRoom();
+    if (size > left) throw noSpace();
     return left;
   }
 
@@ -103,7 +103,7 @@ export class Room {
       await this.check(limit, claim.value.size);
       await delay(Math.random() * pauseMsMax);
     }
-    throw noRoom();
+    throw noSpace();
   }
 
   async #tryClaim(claim: StoredClaim, limit: Limit): Promise<boolean> {
@@ -224,6 +224,6 @@ export async function bytesIn(backend: Files, folder: string): Promise<number> {
   return bytes;
 }
 
-function noRoom(): StatusError {
+function noSpace(): StatusError {
   return new StatusError(507, "There is no room for more files: tell the person who sent you the link");
 }
