@@ -1,5 +1,5 @@
 /**
- * Decides whether a problem that was sent has ended, and whether that is good news (`news.ts`).
+ * Decides whether a problem that was sent has ended, and whether that is good news (`notifications.ts`).
  *
  * A problem that has left the health need not be solved. The owner may have dismissed it, or its server may be gone, or
  * its mirror may only be starting. So an all-clear needs evidence, and without evidence the problem stays as sent.

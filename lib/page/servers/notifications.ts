@@ -1,9 +1,9 @@
 /**
- * Notifications: the browser shows the news of the ring while the page is hidden, if the user has switched that on.
+ * Notifications: the browser shows the problems of the ring while the page is hidden, if the user has switched that on.
  */
 import { find } from "../shared/element.ts";
 import { isLive, shortNames } from "../../status/members.ts";
-import { ProblemNews, type Told } from "../../status/news.ts";
+import { ProblemNotifications, type Told } from "../../status/notifications.ts";
 import type { Health } from "../../status/problems.ts";
 import { serverName } from "../../status/state.ts";
 import type { Ring } from "./ring.ts";
@@ -15,7 +15,7 @@ const notificationsKey = "ring-notifications";
 /** Shows notifications while the switch is on. */
 export class Notifications {
   #switch = find("notify", HTMLInputElement);
-  #news = new ProblemNews();
+  #notifications = new ProblemNotifications();
   #told: Told = {};
   /** The last health that has arrived. */
   #health: Health | undefined;
@@ -34,11 +34,13 @@ export class Notifications {
     return this.#switch.checked;
   }
 
-  /** Shows the news. Changes that happen while notifications are switched off are not shown later. */
+  /**
+   * Shows the notifications that are due. Changes that happen while notifications are switched off are not shown later.
+   */
   look(ring: Ring): void {
     this.#health = ring.health ?? this.#health;
     const health = ring.health ?? withGoneServers(this.#health, ring);
-    const { states, told } = this.#news.look(health, this.#told, { now: performance.now(), date: Date.now() });
+    const { states, told } = this.#notifications.look(health, this.#told, { now: performance.now(), date: Date.now() });
     this.#told = told;
     if (!this.isOn) return;
     for (const { title, why } of states) {

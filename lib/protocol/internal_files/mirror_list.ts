@@ -5,7 +5,7 @@
  *    that it runs.
  * 2. Its server writes the report into the list (`lib/server/access/computers/mirror_keeper.ts`), and notes when the
  *    connection ends.
- * 3. `ring status` and the page show the list, and `--notify` sends its news.
+ * 3. `ring status` and the page show the list, and `--notify` sends its changes.
  *
  * Backups report in the same way, once at their end (`backup_states.ts`). Both stay listed until the owner dismisses
  * them (`withoutDismissed` in `lib/status/folder_problems.ts`).

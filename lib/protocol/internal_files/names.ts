@@ -92,7 +92,7 @@ const table = {
   /**
    * The servers with `--notify`, and the problems that they have sent (`lib/server/health/notifications/notifier.ts`).
    */
-  sentNews: { prefix: "_ring/notices/told.json", about: "ring" },
+  sentNotifications: { prefix: "_ring/notices/told.json", about: "ring" },
   sentProblems: { prefix: "_ring/notices/problems.json", about: "ring" },
   /** An empty file for each problem that the owner has dismissed, named by its ID (`lib/status/health.ts`). */
   dismissed: { prefix: "_ring/notices/dismissed/", about: "ring" },

@@ -280,7 +280,10 @@ const readHealthFields = objectOf({
 
 /** All is well if, and only if, `problems` is empty. A client of the ring's port drops the fields below. */
 export interface Health extends ReturnType<typeof readHealthFields> {
-  /** For `lib/status/news.ts`: the dismissed problems, and those that the reports of mirrors and backups rule out. */
+  /**
+   * For `lib/status/notifications.ts`: the dismissed problems, and those that the reports of mirrors and backups rule
+   * out.
+   */
   readonly dismissedKeys?: readonly string[];
   readonly allClears?: readonly AllClear[];
 }

@@ -81,7 +81,7 @@ export class HealthNotes implements Job {
   readonly sites = new Map<string, NotedSite>();
   /** By name, the oldest first. */
   readonly lost = new Map<string, LostFile>();
-  /** When the last loss was found. It stays when that file is mended: the other losses do not become news again. */
+  /** When the last loss was found. It stays when that file is mended: the other losses are not reported again. */
   lostAt: number | undefined;
   dropped: DroppedFiles | undefined;
   rebuiltAt: number | undefined;

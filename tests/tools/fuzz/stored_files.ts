@@ -102,7 +102,7 @@ const protocols = {
 
 /** The internal files that jobs read. The owner can replace them. */
 const internalFileNames = [
-  ...[internalNames.deploys, internalNames.mirrors, internalNames.sentNews, internalNames.sentProblems],
+  ...[internalNames.deploys, internalNames.mirrors, internalNames.sentNotifications, internalNames.sentProblems],
   ...(["keys", "computers", "linkNotes", "linkMoves", "logins", "domains", "claims"] as const).map((kind) =>
     `${internalNames[kind]}a`
   ),

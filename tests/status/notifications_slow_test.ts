@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { problemKinds } from "../../lib/protocol/health.ts";
 import type { ListedMirror } from "../../lib/protocol/internal_files/mirror_list.ts";
 import type { HealthFacts } from "../../lib/status/health.ts";
-import { ProblemNews, type Told } from "../../lib/status/news.ts";
+import { ProblemNotifications, type Told } from "../../lib/status/notifications.ts";
 import { readPage } from "../support/manual_pages.ts";
 import { needs } from "../support/permission.ts";
 import { type Difference, healthWith } from "./seen_servers.ts";
@@ -16,7 +16,7 @@ const lostAt = (lastAt: number) => withB({ condition: { since: {}, lost: { since
 
 /** Plays states of a ring for so many seconds each. Returns each message, with its second. */
 function play(...phases: readonly (readonly [Ring, number, Partial<HealthFacts>?])[]): string[] {
-  const news = new ProblemNews();
+  const news = new ProblemNotifications();
   const messages: string[] = [];
   let [told, second]: [Told, number] = [{}, 0];
   for (const [ring, seconds, facts] of phases) {
@@ -139,7 +139,7 @@ Deno.test("the manual has each kind of problem, with the time after which it is 
   const rows = [...readPage("docs/reference/monitoring.md").matchAll(/^\| `(\w+)` +\|.*\| (\d+) (\w+) +\|/gm)];
   assertEquals(rows.map(([, kind]) => kind), [...problemKinds]);
   for (const [, kind = "", count, unit = ""] of rows) {
-    const news = new ProblemNews();
+    const news = new ProblemNotifications();
     const problems = [{ kind, key: kind, since: 0, title: "", risk: "", steps: [] }];
     news.look({ problems, dismissed: 0, servers: [] }, {}, { now: 0, date: 0 });
     assertEquals(news.dueAt, Number(count) * (unitMs[unit] ?? 0), kind);
@@ -147,7 +147,7 @@ Deno.test("the manual has each kind of problem, with the time after which it is 
 });
 
 Deno.test("a problem gets no all-clear while another sender finds it", () => {
-  const [news, told] = [new ProblemNews(), { "gone b": { kind: "gone", server: "b", at: 0 } }];
+  const [news, told] = [new ProblemNotifications(), { "gone b": { kind: "gone", server: "b", at: 0 } }];
   const countAt = (now: number, seenByOthers: string[]) =>
     news.look(healthWith(well), told, { now, date: now, seenByOthers }).states.length;
   assertEquals([countAt(0, ["gone b"]), countAt(60_000, ["gone b"]), countAt(90_000, [])], [0, 0, 1]);

@@ -1,5 +1,5 @@
 /**
- * News: decides when a problem (`health.ts`) is sent to a webhook, or shown as a notification of the page.
+ * Decides when a problem (`health.ts`) is sent to a webhook, or shown as a notification of the page.
  *
  * A problem is sent once, when it has lasted for some time. So a restart sends nothing, and servers that stop one after
  * the other share a message. It ends once, too (`all_clear.ts`).
@@ -14,7 +14,7 @@ import type { State } from "./state.ts";
 export type Told = Readonly<Record<string, Sent>>;
 
 /** The parts of a message, and the problems that are open after it. */
-export interface News {
+export interface Notifications {
   readonly states: State[];
   readonly told: Told;
 }
@@ -50,14 +50,14 @@ const lastingTimes: Readonly<Record<string, number>> = {
 /** How many units a problem must be over before it counts as a new one, if that is not one. */
 const overTimes: Readonly<Record<string, number>> = { full: 120, room: 120, certificate: 120, unwatched: 120 };
 
-/** How many units a message waits at most for further news. */
+/** How many units a message waits at most for further notifications. */
 const delayTimesMax = 2;
 
 /** A problem that has become worse is sent again after so many milliseconds. */
 const repeatMs = 86_400_000;
 
 /** Follows the problems of one ring. */
-export class ProblemNews {
+export class ProblemNotifications {
   /** When to look again, by the clock `now`, even if nothing seems to have changed. */
   dueAt = Infinity;
   readonly #settleMs: number;
@@ -73,8 +73,8 @@ export class ProblemNews {
     this.#settleMs = settleMs;
   }
 
-  /** Returns the news. Their `told` is the object `before` if nothing has changed. */
-  look(health: Health, before: Told, { now, date, seenByOthers = [] }: Look): News {
+  /** Returns the notifications that are due. Their `told` is the object `before` if nothing has changed. */
+  look(health: Health, before: Told, { now, date, seenByOthers = [] }: Look): Notifications {
     const { problems } = health;
     this.#goneAtStart ??= new Map(problems.map(({ key, incarnation }) => [key, incarnation]));
     const told = withPresentKeys(before, problems);
@@ -90,8 +90,8 @@ export class ProblemNews {
 
     const begun = problems.flatMap((problem) => {
       const { key, kind } = problem;
-      const isNews = this.#isNews(problem, { sent: told[key], date });
-      const since = isNews ? this.#seen.get(key) : problem === siteDown ? this.#siteDownAt : undefined;
+      const isWorthSending = this.#isWorthSending(problem, { sent: told[key], date });
+      const since = isWorthSending ? this.#seen.get(key) : problem === siteDown ? this.#siteDownAt : undefined;
       return since === undefined ? [] : { problem, at: this.#after(since, lastingTimes[kind]) };
     });
     const ended = over.map((end) => ({ ...end, at: this.#after(this.#over.get(end.key), overTimes[end.kind]) }));
@@ -119,7 +119,7 @@ export class ProblemNews {
     return { states, told: next };
   }
 
-  #isNews(
+  #isWorthSending(
     { key, id, size = Infinity }: Problem,
     { sent, date }: { sent: Sent | undefined; date: number },
   ): boolean {
