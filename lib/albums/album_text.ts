@@ -1,10 +1,10 @@
 /** The line below the name of an album: when its photos were taken, and how many there are. */
 import { countText } from "../runtime/counts.ts";
-import { isFilm, isFolder, isPicture, type Named } from "./file_kind.ts";
+import { isFolder, isPicture, isVideo, type Named } from "./file_kind.ts";
 
 /** For example `14 – 15 July 2024 · 6 photos, 1 film`. `times` are those of `timesOf()`. */
 export function describeAlbum(tiles: readonly Named[], times: ReadonlyMap<string, number>): string {
-  const [album = 0, photo = 0, film = 0] = [isFolder, isPicture, isFilm].map((test) => tiles.filter(test).length);
+  const [album = 0, photo = 0, film = 0] = [isFolder, isPicture, isVideo].map((test) => tiles.filter(test).length);
   const dates = formatDates(tiles.flatMap(({ name }) => times.get(name) ?? []), { dateStyle: "long" });
   return [dates, formatCounts({ album, photo, film })].filter(Boolean).join(" · ");
 }

@@ -7,9 +7,9 @@
  */
 import { groupBy } from "../runtime/group_by.ts";
 import { isRawPhoto, type PhotoFacts } from "../protocol/photo_facts.ts";
-import { isFilm, isFolder, isPicture, isShot, type Listed, type Named, stemOf } from "./file_kind.ts";
+import { isFolder, isPicture, isShot, isVideo, type Listed, type Named, stemOf } from "./file_kind.ts";
 
-/** The longest film of a Live Photo, in seconds. */
+/** The longest video of a Live Photo, in seconds. */
 const liveSecondsMax = 6;
 
 const dayMs = 86_400_000;
@@ -18,19 +18,19 @@ const dayMs = 86_400_000;
 const shotMs = 10_000;
 const zoneStepMs = 15 * 60_000;
 
-/** The heading of the files that are no photos and no films. */
+/** The heading of the files that are no photos and no videos. */
 const othersHeading = "Other files";
 
 export interface Arrangement<Entry> {
   readonly tiles: Entry[];
-  /** The further files of a tile, by its name: the film of a Live Photo, and a raw file. */
+  /** The further files of a tile, by its name: the video of a Live Photo, and a raw file. */
   readonly companions: ReadonlyMap<string, readonly Entry[]>;
   /** The headings, by the index of the first tile below each. */
   readonly headings: ReadonlyMap<number, string>;
 }
 
 /**
- * When photos and films were taken, by their names. A film in UTC gets the zone of the photo that is nearest in time.
+ * When photos and videos were taken, by their names. A video in UTC gets the zone of the photo that is nearest in time.
  */
 export function timesOf(facts: ReadonlyMap<string, PhotoFacts>): Map<string, number> {
   const dates = [...facts].flatMap(([name, { taken = "" }]) => {
@@ -91,7 +91,7 @@ export function arrange<Entry extends Listed>(
   return { tiles: [...folders, ...photos.map(({ entry }) => entry), ...others], companions, headings };
 }
 
-/** Whether a file is a photo that can have a film or a raw file. */
+/** Whether a file is a photo that can have a video or a raw file. */
 export function isMainPhoto(file: Named): boolean {
   return isPicture(file) && !isRawPhoto(file.name);
 }
@@ -104,11 +104,11 @@ interface Shot {
 }
 
 /**
- * Whether a file is the film or the raw file of the photo `main`. A film and its photo both have to record their time,
- * because a site's video has the name of its poster, too.
+ * Whether a file is the video or the raw file of the photo `main`. A video and its photo both have to record their
+ * time, because a site's video has the name of its poster, too.
  */
 export function isCompanion(file: Named, shot: Shot): boolean {
-  return mayBeCompanion(file, shot) && (!isFilm(file) || [file, shot.main].every(({ name }) => shot.times.has(name)));
+  return mayBeCompanion(file, shot) && (!isVideo(file) || [file, shot.main].every(({ name }) => shot.times.has(name)));
 }
 
 /** Like {@linkcode isCompanion}, but also true if a time is unknown. */
@@ -116,7 +116,7 @@ export function mayBeCompanion(file: Named, { main, facts, times }: Shot): boole
   // Two phones give the same names to different photos.
   const apartMs = Math.abs((times.get(file.name) ?? NaN) - (times.get(main.name) ?? NaN));
   const isApart = apartMs > dayMs || (apartMs + shotMs) % zoneStepMs > 2 * shotMs;
-  const isLive = isFilm(file) && (facts.get(file.name)?.seconds ?? Infinity) <= liveSecondsMax;
+  const isLive = isVideo(file) && (facts.get(file.name)?.seconds ?? Infinity) <= liveSecondsMax;
   return (isLive || isRawPhoto(file.name)) && !isApart;
 }
 
@@ -131,7 +131,7 @@ export function formatClock(time: number): string {
   return new Date(time).toISOString().slice(11, 16);
 }
 
-/** The length of a film: `0:07`, or `1:02:03`. */
+/** The length of a video: `0:07`, or `1:02:03`. */
 export function formatLength(seconds: number): string {
   return new Date(1000 * Math.max(1, Math.round(seconds))).toISOString().slice(11, 19).replace(/^0(?:0:0?)?/, "");
 }

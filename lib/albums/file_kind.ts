@@ -12,7 +12,7 @@ export interface Named {
 export interface Listed extends Named {
   /** In milliseconds since 1970. */
   readonly modified: number;
-  /** How many files of a folder were counted, and whether most of them are photos and films. */
+  /** How many files of a folder were counted, and whether most of them are photos and videos. */
   readonly files?: number;
   readonly isAlbum?: boolean;
 }
@@ -20,7 +20,7 @@ export interface Listed extends Named {
 /** A table, the tiles of an album, or the covers of a folder of albums. */
 export type Look = "rows" | "tiles" | "covers";
 
-/** The fewest photos and films that are shown as tiles, except to a guest. */
+/** The fewest photos and videos that are shown as tiles, except to a guest. */
 const tilesMin = 4;
 
 /** The look for the entries of a folder. The top of the ring has no covers: its rows say which folders are public. */
@@ -32,9 +32,9 @@ export function lookOf(entries: readonly Listed[], { folder, isShared }: { folde
   return shots >= (isShared ? 1 : tilesMin) && 2 * shots > files.length ? "tiles" : "rows";
 }
 
-/** Whether a file is a photo or a film. */
+/** Whether a file is a photo or a video. */
 export function isShot(file: Named): boolean {
-  return isPicture(file) || isFilm(file);
+  return isPicture(file) || isVideo(file);
 }
 
 /** Whether browsers hand a file of this type to their PDF viewer. A comma would begin a second type. */
@@ -60,7 +60,7 @@ export function isPicture({ name, contentType = "" }: Named): boolean {
   return contentType.startsWith("image/") || isRawPhoto(name);
 }
 
-export function isFilm({ contentType = "" }: Named): boolean {
+export function isVideo({ contentType = "" }: Named): boolean {
   return contentType.startsWith("video/");
 }
 
@@ -69,7 +69,7 @@ export function isOfSystem({ name }: Named): boolean {
   return exclusionReason(name.split("/").findLast(Boolean) ?? "") === "system";
 }
 
-/** Whether a file is of a kind that cameras and photo services store beside a photo or a film. */
+/** Whether a file is of a kind that cameras and photo services store beside a photo or a video. */
 export function isSideFile({ name }: Named): boolean {
   return /\.(?:json|xmp|aae|srt|thm|lr[vf]|pp3|dop)$/i.test(name);
 }

@@ -1,13 +1,13 @@
 /**
- * Decides which files are moved, renamed and deleted together with a photo: the film of a Live Photo, and the files in
+ * Decides which files are moved, renamed and deleted together with a photo: the video of a Live Photo, and the files in
  * which photo programs keep their edits (`IMG_1.xmp`, `IMG_1.jpg.xmp`, `IMG_1.AAE`). Letter case is ignored.
  */
 import type { PhotoFacts } from "../protocol/photo_facts.ts";
 import { groupBy } from "../runtime/group_by.ts";
 import { isCompanion, isMainPhoto, mayBeCompanion, timesOf } from "./arrangement.ts";
-import { isFilm, isShot, type Named, stemOf, withoutEnding } from "./file_kind.ts";
+import { isShot, isVideo, type Named, stemOf, withoutEnding } from "./file_kind.ts";
 
-/** Groups the photos and films that share a stem, followed by their edits. Leaves out all other files. */
+/** Groups the photos and videos that share a stem, followed by their edits. Leaves out all other files. */
 export function groupByShot<File extends Named>(files: readonly File[]): File[][] {
   const shots = files.filter(isShot);
   const groups = groupBy(shots, stemOf);
@@ -29,14 +29,14 @@ export function withFollowers(
 ): string[] {
   const [shots, times] = [group.filter(isShot), timesOf(facts)];
   const going = new Set(group.filter(({ name }) => chosen.has(name)));
-  // Films come before edits in a group, so the edits of a film follow, too.
+  // Videos come before edits in a group, so the edits of a video follow, too.
   for (const file of group) {
     const owners = shots.filter((shot) =>
       isShot(file)
-        ? isFilm(file) && isMainPhoto(shot) && mayBeCompanion(file, { main: shot, facts, times })
+        ? isVideo(file) && isMainPhoto(shot) && mayBeCompanion(file, { main: shot, facts, times })
         : [stemOf(shot), shot.name.toLowerCase()].includes(stemOf(file))
     );
-    const isSure = (main: Named) => !isFilm(file) || isCompanion(file, { main, facts, times });
+    const isSure = (main: Named) => !isVideo(file) || isCompanion(file, { main, facts, times });
     if (owners.some(isSure) && owners.every((owner) => going.has(owner))) going.add(file);
   }
   return [...going].map(({ name }) => name);

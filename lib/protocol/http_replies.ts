@@ -108,7 +108,7 @@ export interface FolderContent {
   modified: number;
   /** Present, and true, if there are more files than were counted. */
   isMore?: true;
-  /** Whether most of the files are photos and films. */
+  /** Whether most of the files are photos and videos. */
   isAlbum?: boolean;
 }
 

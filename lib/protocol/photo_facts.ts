@@ -1,15 +1,15 @@
 /** The knowledge about photos that the server and the page share. */
 
-/** The facts that an album shows of a photo or a film, as far as the file has them. */
+/** The facts that an album shows of a photo or a video, as far as the file has them. */
 export interface PhotoFacts {
   /** When it was taken, as in ISO 8601. */
   readonly taken?: string | undefined;
-  /** The length of a film. */
+  /** The length of a video. */
   readonly seconds?: number;
 }
 
 /**
- * Dates as in ISO 8601, and the lengths of films, by the names of files. `next` is present if the folder has more
+ * Dates as in ISO 8601, and the lengths of videos, by the names of files. `next` is present if the folder has more
  * files.
  */
 export interface DatePage {

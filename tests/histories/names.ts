@@ -150,7 +150,7 @@ function numbersOf(content: Content): string {
 const contentsByHash = new Map<string, Content>();
 const hashes = new Map<Content, string>();
 
-/** The place in a film. */
+/** The place in a video. */
 export const placeMark = "{{place}}";
 
 /** A short box of an MP4 file. */

@@ -1,7 +1,7 @@
 /**
  * Boxes: finds the metadata of MP4, QuickTime, HEIC and AVIF files (`metadata.ts`).
  *
- * Such a file is a tree of boxes. Each begins with its length and its type. Films have their tracks in the box `moov`,
+ * Such a file is a tree of boxes. Each begins with its length and its type. Videos have their tracks in the box `moov`,
  * and photos have a list of items in `meta`: both point into `mdat`. So no box may move, and one that is not needed
  * gets the type `free`.
  *
@@ -28,7 +28,7 @@ interface Box extends BodyRange {
 /** The boxes at the top that are needed as they are. */
 const neededAtTop = ["ftyp", "mdat", "wide", "styp", "sidx", "mfra"];
 
-/** The boxes of a film that contain others, and those among these that have only metadata. */
+/** The boxes of a video that contain others, and those among these that have only metadata. */
 const containers = ["moov", "trak", "mdia", "minf", "stbl", "moof", "traf"];
 const metadataBoxes = ["udta", "meta", "uuid", "free", "skip", "XMP_", "smta"];
 
@@ -55,16 +55,16 @@ const depthMax = 8;
 /** The most bytes before the TIFF file of Exif: its name, and with some phones the head of a JPEG segment. */
 const exifHeadBytesMax = 10;
 
-/** The seconds from 1904, when the time of films begins, to 1970. */
+/** The seconds from 1904, when the time of videos begins, to 1970. */
 const epochSeconds = 2_082_844_800;
 
-/** A longer time in the header of a film is no length, in seconds. */
-const filmSecondsMax = 43_200;
+/** A longer time in the header of a video is no length, in seconds. */
+const videoSecondsMax = 43_200;
 
 const free = new TextEncoder().encode("free");
 
 /**
- * The metadata of a film or a photo, in no order.
+ * The metadata of a video or a photo, in no order.
  *
  * @throws {UnknownLayout}
  */
@@ -191,12 +191,12 @@ async function* samplesOf(tree: Tree, table: Box): AsyncGenerator<Part> {
 }
 
 /**
- * When a film was taken, and its length. The date in its header has no zone, and an iPhone replaces it when it exports
- * the film. So Apple's own date counts first.
+ * When a video was taken, and its length. The date in its header has no zone, and an iPhone replaces it when it exports
+ * the video. So Apple's own date counts first.
  *
  * @throws {UnknownLayout}
  */
-export async function readFilm(file: Window): Promise<PhotoFacts> {
+export async function readVideo(file: Window): Promise<PhotoFacts> {
   const tree = new Tree(file);
   try {
     for await (const movie of tree.boxesIn({ start: 0, end: file.size })) {
@@ -220,14 +220,14 @@ function factsInHeader(header: Uint8Array): PhotoFacts {
   const view = viewOf(header);
   const isWide = header[0] === 1;
   const read = (at: number) => isWide ? Number(view.getBigUint64(at)) : view.getUint32(at);
-  // Some cameras count from 1970, against the standard. No film file is older than that.
+  // Some cameras count from 1970, against the standard. No video file is older than that.
   const taken = new Date((read(4) < epochSeconds ? read(4) : read(4) - epochSeconds) * 1000).toJSON();
   const scaleAt = isWide ? 20 : 12;
   const seconds = read(scaleAt + 4) / view.getUint32(scaleAt);
   return {
     ...(read(4) > 0 && isRealDate(`${taken}`) && { taken }),
-    // A film in fragments has no length here: 0, or the greatest number.
-    ...(seconds > 0 && seconds < filmSecondsMax && { seconds }),
+    // A video in fragments has no length here: 0, or the greatest number.
+    ...(seconds > 0 && seconds < videoSecondsMax && { seconds }),
   };
 }
 

@@ -1,7 +1,7 @@
-/** Formats of photos and films. The first bytes of a file decide, as its name and its type may be wrong. */
+/** Formats of photos and videos. The first bytes of a file decide, as its name and its type may be wrong. */
 import type { BodyRange, BodyReader } from "../../storage/store.ts";
 
-/** A format. `film` is MP4 or QuickTime, and `other` is a photo or a film that this program cannot read. */
+/** A format. `film` is MP4 or QuickTime, and `other` is a photo or a video that this program cannot read. */
 export type Format = "jpeg" | "png" | "webp" | "gif" | "heic" | "avif" | "film" | "other";
 
 /** How many bytes show the format. */
@@ -18,13 +18,13 @@ const signatures: readonly (readonly [Format, RegExp])[] = [
   ["gif", /^GIF8[79]a/],
   ["heic", /^.{4}ftyp(?:hei[cxms]|hev[cx]|m[is]f1)/s],
   ["avif", /^.{4}ftypavi[fs]/s],
-  // Raw files of cameras, and other kinds of films.
+  // Raw files of cameras, and other kinds of videos.
   ["other", /^(?:FUJIFILM|RIFF.{4}AVI |.{4}ftypcrx |.{4}JXL )/s],
   ["other", tiffOrMatroska],
   ["film", /^(?:.{4}ftyp|\0.{3}(?:moov|wide|free|skip)|.{4}mdat\0)/s],
 ];
 
-/** The format of a file that begins with these bytes; `undefined` if it is no photo and no film. */
+/** The format of a file that begins with these bytes; `undefined` if it is no photo and no video. */
 export function formatOf(start: Uint8Array): Format | undefined {
   const text = lettersOf(start.subarray(0, signatureBytes));
   return signatures.find(([, signature]) => signature.test(text))?.[0];

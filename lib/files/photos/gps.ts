@@ -1,5 +1,5 @@
 /**
- * GPS: sends a photo or a film without the GPS position where it was taken, for links that leave it out.
+ * GPS: sends a photo or a video without the GPS position where it was taken, for links that leave it out.
  *
  * The metadata are overwritten while the file is read. So the file keeps its size and its pixels, and lists and ranges
  * stay right. All other files are refused: a document, an archive or the subtitles of a drone may have a position, too.
@@ -98,7 +98,7 @@ class PatchedBody implements BodyReader {
   async *chunks(range?: BodyRange, options?: ChunkOptions): AsyncGenerator<Uint8Array> {
     const parts = this.#parts ??= await this.#findParts();
     let at = range?.start ?? 0;
-    // A film may have many parts. They are sorted by their starts, so each chunk looks only at the next ones.
+    // A video may have many parts. They are sorted by their starts, so each chunk looks only at the next ones.
     let inside: Part[] = [];
     let next = 0;
     for await (const chunk of this.#body.chunks(range, options)) {

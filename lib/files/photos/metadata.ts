@@ -1,7 +1,7 @@
 /**
  * Metadata: finds all parts of a photo that are not needed to show it. `gps.ts` overwrites them, and `dates.ts` reads
  * them. The lists here name what is needed, so a part of an unknown kind counts as metadata. `boxes.ts` does the same
- * for HEIC, AVIF and films.
+ * for HEIC, AVIF and videos.
  */
 import { crc32 } from "node:zlib";
 import { exifName, viewOf } from "../../protocol/exif.ts";
@@ -14,7 +14,7 @@ export interface Part extends BodyRange {
   readonly filler?: Uint8Array;
   /** Whether it is the TIFF file of Exif. */
   readonly isExif?: true;
-  /** Whether it belongs to a track of a film that is left out. */
+  /** Whether it belongs to a track of a video that is left out. */
   readonly isSamples?: true;
 }
 
@@ -32,7 +32,7 @@ const colourSegment = /^(?:JFIF\0|ICC_PROFILE\0|Adobe)/;
 
 /**
  * The metadata of a JPEG file. That is a row of segments: `ff`, a type, and the length. The pixels follow the segment
- * of a scan. After the end, phones append further pictures and short films, which have GPS positions of their own.
+ * of a scan. After the end, phones append further pictures and short videos, which have GPS positions of their own.
  */
 export async function* partsOfJpeg(file: Window, { isHeadOnly = false } = {}): AsyncGenerator<Part> {
   let [at, isInScan] = [2, false];

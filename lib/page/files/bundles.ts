@@ -3,7 +3,7 @@
  * may lack them: it can be a search, or the first part of a large folder.
  */
 import { isMainPhoto } from "../../albums/arrangement.ts";
-import { isFilm, isShot, type Named, withoutEnding } from "../../albums/file_kind.ts";
+import { isShot, isVideo, type Named, withoutEnding } from "../../albums/file_kind.ts";
 import { groupByShot, withFollowers } from "../../albums/shot_files.ts";
 import { collectFacts, type PhotoFacts } from "../../protocol/photo_facts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
@@ -48,7 +48,7 @@ export async function findBundles(
     return { bundles: [...picked].map(filesOf), along: [...tiled], left: [] };
   }
   // A raw file goes along only if it shares the tile: in rows, people delete one of the two on purpose.
-  const chosen = new Set([...picked, ...joined.filter((file) => !isFilm(file)).map(({ name }) => name)]);
+  const chosen = new Set([...picked, ...joined.filter((file) => !isVideo(file)).map(({ name }) => name)]);
   const groups = await readGroups([...picked].filter((name) => mayBeShot(name, files)));
   if ("error" in groups) return groups;
   const [bundles, left]: [string[][], string[]] = [[], []];
@@ -56,7 +56,7 @@ export async function findBundles(
   await forEachAtOnce(groups, {
     atOnce: parallelMax,
     async act(group) {
-      const mayBeLive = group.some(isMainPhoto) && group.some((file) => isFilm(file) && !chosen.has(file.name));
+      const mayBeLive = group.some(isMainPhoto) && group.some((file) => isVideo(file) && !chosen.has(file.name));
       const facts = await readFacts(mayBeLive ? group.filter(isShot) : []);
       if (facts === undefined) return void (isKnown = false);
       const bundle = withFollowers(group, { chosen, facts });

@@ -41,7 +41,7 @@ export async function deleteFiles(
           gone.push(name);
           continue;
         }
-        // A photo that stays keeps its film and its edits.
+        // A photo that stays keeps its video and its edits.
         failures.push(...bundle.slice(index));
         reason = answer.error;
         break;

@@ -3,7 +3,7 @@ import type { Lock } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
 import { downloadAttributes } from "../addresses.ts";
 import { element } from "../shared/element.ts";
-import { isFilm, isFolder, isPicture } from "../../albums/file_kind.ts";
+import { isFolder, isPicture, isVideo } from "../../albums/file_kind.ts";
 import type { Entry } from "./folder.ts";
 import { fileIcon, icon } from "../controls/icon.ts";
 import { lastPart, parentOf } from "./names.ts";
@@ -63,8 +63,8 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
     element("span", { class: "both" }, words(text), element("span", { class: "meta" }, meta)),
     ...(place === "" ? [] : [element("span", { class: "path" }, place)]),
     ...(links === "" ? [] : [element("span", { class: "shared" }, icon("share"), links)]),
-    ...(isTile && (badge !== "" || isFilm(entry))
-      ? [element("span", { class: isFilm(entry) ? "badge film" : "badge" }, badge)]
+    ...(isTile && (badge !== "" || isVideo(entry))
+      ? [element("span", { class: isVideo(entry) ? "badge film" : "badge" }, badge)]
       : []),
   );
   const cells = [

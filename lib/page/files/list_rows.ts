@@ -127,8 +127,8 @@ export class ListRows {
   }
 
   /**
-   * A click on a tile selects it while the user is selecting, and otherwise opens its photo or film in full size. Other
-   * links, and clicks for a new tab, work as usual.
+   * A click on a tile selects it while the user is selecting, and otherwise opens its photo or video in full size.
+   * Other links, and clicks for a new tab, work as usual.
    */
   #handleClick(event: MouseEvent): void {
     const { selection, gallery } = this.#parts;

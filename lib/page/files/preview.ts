@@ -4,7 +4,7 @@ import { element } from "../shared/element.ts";
 import { fileIcon } from "../controls/icon.ts";
 import { lastPart } from "./names.ts";
 import { decodeNote, noteBytesMax } from "./note_text.ts";
-import { replaceWhileBlank } from "../photos/film.ts";
+import { replaceWhileBlank } from "../photos/video.ts";
 import { canShow, type Source, thumbnailUrl } from "../photos/thumbnail_urls.ts";
 
 /** The width of the viewport of a previewed page, in pixels. */
@@ -27,11 +27,11 @@ export function showPreview(host: HTMLElement, file: Source): void {
     };
     host.append(picture);
   } else if (contentType.startsWith("video/")) {
-    const film = element("video", { src: url, controls: true, preload: "metadata" });
+    const video = element("video", { src: url, controls: true, preload: "metadata" });
     const notice = element("p", {}, "This video cannot be played here. Download it.");
-    film.onerror = () => film.videoWidth === 0 && film.replaceWith(notice);
-    replaceWhileBlank(film, notice);
-    host.append(film);
+    video.onerror = () => video.videoWidth === 0 && video.replaceWith(notice);
+    replaceWhileBlank(video, notice);
+    host.append(video);
   } else if (contentType.startsWith("audio/")) {
     host.append(element("audio", { src: url, controls: true, preload: "metadata" }));
   } else if (contentType.startsWith("text/html")) host.append(pageAt(url, name));

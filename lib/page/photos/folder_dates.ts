@@ -1,5 +1,5 @@
 /**
- * When the photos of a folder were taken, and how long its films are. The server reads that
+ * When the photos of a folder were taken, and how long its videos are. The server reads that
  * (`lib/files/photos/dates.ts`).
  */
 import { collectFacts, type PhotoFacts } from "../../protocol/photo_facts.ts";

@@ -1,7 +1,7 @@
 /** The part of the list that a folder of photos needs: the order of its tiles, their thumbnails, and the viewer. */
 import { element, find, setAttributes } from "../shared/element.ts";
 import { readStored, store } from "../shared/stored.ts";
-import { isFilm, isFolder, isShot } from "../../albums/file_kind.ts";
+import { isFolder, isShot, isVideo } from "../../albums/file_kind.ts";
 import type { Entry, Folder } from "../files/folder.ts";
 import { describeAlbum } from "../../albums/album_text.ts";
 import { Covers } from "./covers.ts";
@@ -73,11 +73,11 @@ export class Gallery {
       : { tiles: entries, companions: new Map(), headings: new Map() };
   }
 
-  /** The word in the corner of a tile: the length of a film, or the kind of its further file. */
+  /** The word in the corner of a tile: the length of a video, or the kind of its further file. */
   badgeOf(entry: Entry): string {
     const seconds = this.#dates?.facts.get(entry.name)?.seconds;
     const [other] = this.#arranged.companions.get(entry.name) ?? [];
-    if (other !== undefined) return isFilm(other) ? "Live" : "Raw";
+    if (other !== undefined) return isVideo(other) ? "Live" : "Raw";
     return seconds === undefined ? "" : formatLength(seconds);
   }
 
@@ -90,7 +90,7 @@ export class Gallery {
     return image;
   }
 
-  /** Opens the viewer. Returns whether the list has this photo or film. */
+  /** Opens the viewer. Returns whether the list has this photo or video. */
   open(name: string): boolean {
     return this.#viewer.open(this.#photos, name);
   }
@@ -108,7 +108,7 @@ export class Gallery {
   /** Shows the first photo in that head. */
   showCover(): void {
     const shots = this.#arranged.tiles.filter(isShot);
-    const first = shots.find((shot) => !isFilm(shot)) ?? shots[0];
+    const first = shots.find((shot) => !isVideo(shot)) ?? shots[0];
     const cover = first && this.#list.photoOf(first);
     if (cover === undefined || cover.url === this.#coverUrl) return;
     this.#coverUrl = cover.url;

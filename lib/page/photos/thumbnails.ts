@@ -1,6 +1,6 @@
 /**
- * The pictures in tiles. The server makes those of photos. The browser makes those of films, and of the few photos that
- * the server cannot read.
+ * The pictures in tiles. The server makes those of photos. The browser makes those of videos, and of the few photos
+ * that the server cannot read.
  */
 import { home, ringUrl } from "../addresses.ts";
 import { element } from "../shared/element.ts";
@@ -15,8 +15,8 @@ const wholeBytesMax = 40_000_000;
 /** How long to wait before a picture is asked for again, in milliseconds. */
 const retryMs = 2000;
 
-/** How long to wait for a picture of a film, in milliseconds. */
-const filmMsMax = 10_000;
+/** How long to wait for a picture of a video, in milliseconds. */
+const videoMsMax = 10_000;
 
 /**
  * How long to wait before new tiles are filled, in milliseconds: most that pass during fast scrolling are gone by then.
@@ -151,7 +151,7 @@ function dataUrlOf(blob: Blob): Promise<string> {
   return new Promise((resolve) => reader.onloadend = () => resolve(`${reader.result ?? ""}`));
 }
 
-/** The picture near the beginning of a film; `undefined` if the browser cannot play it. */
+/** The picture near the beginning of a video; `undefined` if the browser cannot play it. */
 async function readFrame(url: string, signal: AbortSignal): Promise<ImageBitmap | undefined> {
   const video = element("video", { preload: "metadata", playsinline: true, src: url });
   video.muted = true;
@@ -160,7 +160,7 @@ async function readFrame(url: string, signal: AbortSignal): Promise<ImageBitmap 
     await new Promise((resolve) => {
       video.onloadedmetadata = () => video.currentTime = Math.min(0.5, video.duration / 2 || 0);
       video.onseeked = video.onerror = signal.onabort = resolve;
-      timer = setTimeout(resolve, filmMsMax);
+      timer = setTimeout(resolve, videoMsMax);
     });
     signal.throwIfAborted();
     const hasThumbnail = video.readyState >= video.HAVE_CURRENT_DATA && video.videoWidth > 0;

@@ -1,5 +1,5 @@
 /**
- * Photos and films in full size, one after the other: with buttons, arrow keys or a swipe.
+ * Photos and videos in full size, one after the other: with buttons, arrow keys or a swipe.
  *
  * A photo is shown in three steps: its tile at once, then the picture for the screen, and the original when it is
  * enlarged. The viewer asks for one picture at a time, so the server makes none for the photos that the user has
@@ -9,10 +9,10 @@ import { reasonIn } from "../command.ts";
 import { element, find, replaceContent, setAttributes, setText } from "../shared/element.ts";
 import { icon } from "../controls/icon.ts";
 import { onPress } from "../controls/presses.ts";
-import { isFilm } from "../../albums/file_kind.ts";
+import { isVideo } from "../../albums/file_kind.ts";
 import { lastPart } from "../files/names.ts";
 import { formatClock, formatDay } from "../../albums/arrangement.ts";
-import { replaceWhileBlank } from "./film.ts";
+import { replaceWhileBlank } from "./video.ts";
 import { describePhoto } from "./photo_details.ts";
 import { canShow, type Photo, thumbnailUrl } from "./thumbnail_urls.ts";
 import { leaveIfEnded } from "../login/rights.ts";
@@ -35,7 +35,7 @@ const addressMs = 400;
 /** How far a finger moves for a swipe, in pixels. */
 const swipePixels = 40;
 
-/** A photo or a film, with the files that share its tile. `taken` is a time of `arrangement.ts`. */
+/** A photo or a video, with the files that share its tile. `taken` is a time of `arrangement.ts`. */
 export type ViewedPhoto = Photo & { readonly taken: number | undefined; readonly companions: readonly Photo[] };
 
 /** The actions of the viewer's buttons, which are busy until a returned promise resolves. Those with several names get all files of a tile. */
@@ -108,7 +108,7 @@ export class Viewer {
     });
     // Not on the dialog: it loses the focus when the button that has it is disabled.
     document.addEventListener("keydown", ({ key, target }) => {
-      // In a film the arrow keys move through time.
+      // In a video the arrow keys move through time.
       const other = target instanceof Element ? target.closest("video, dialog:not(#viewer)") : null;
       if (!dialog.open || other !== null) return;
       if (key === "Delete" && !this.#delete.hidden) this.#delete.click();
@@ -155,7 +155,7 @@ export class Viewer {
     this.#hide();
   }
 
-  /** Closes the dialog, stops a film, and gives the focus to the list. */
+  /** Closes the dialog, stops a video, and gives the focus to the list. */
   #hide(): void {
     clearTimeout(this.#addressPause);
     this.#addressPause = undefined;
@@ -202,7 +202,7 @@ export class Viewer {
     const position = `${this.#index + 1} of ${this.#files.length.toLocaleString("en")}`;
     setText(this.#name, taken === undefined ? lastPart(name) : formatDay(taken));
     setText(this.#position, taken === undefined ? position : `${formatClock(taken)} · ${position}`);
-    this.#live.hidden = !companions.some(isFilm);
+    this.#live.hidden = !companions.some(isVideo);
     this.#delete.hidden = !this.#actions.mayDelete(this.#names);
     this.#before.disabled = this.#index === 0;
     this.#after.disabled = this.#index === this.#files.length - 1;
@@ -215,18 +215,18 @@ export class Viewer {
     this.#showHeader();
   }
 
-  /** Plays the film of a Live Photo once, and returns to the photo. */
+  /** Plays the video of a Live Photo once, and returns to the photo. */
   #playLive(): void {
-    const film = this.#file.companions.find(isFilm);
-    if (film === undefined) return;
-    this.#showOnStage(film, { src: film.url });
+    const video = this.#file.companions.find(isVideo);
+    if (video === undefined) return;
+    this.#showOnStage(video, { src: video.url });
     this.#stage.querySelector("video")?.addEventListener("ended", () => this.#show());
   }
 
   /** @param source `hasFailed` if it was tried before */
   #showOnStage(file: Photo, { src, hasFailed = false }: { src: string; hasFailed?: boolean }): void {
     const title = lastPart(file.name);
-    const shown = isFilm(file)
+    const shown = isVideo(file)
       ? element("video", { src, controls: true, autoplay: true, playsinline: true, "aria-label": title })
       : element("img", { alt: title });
     shown.addEventListener("error", () => this.#handleFailure(shown, { file, src, hasFailed }));
@@ -256,7 +256,7 @@ export class Viewer {
     waiting.remove();
     // Loads the next photo while the user looks at this one.
     const next = this.#files[this.#index + 1];
-    if (next !== undefined && !isFilm(next)) loadInTurn(new Image(), sourceOf(next));
+    if (next !== undefined && !isVideo(next)) loadInTurn(new Image(), sourceOf(next));
   }
 
   /** Replaces what is on the stage. */
@@ -336,6 +336,6 @@ function message(text: string): HTMLParagraphElement {
 }
 
 function cannotShow(file: Photo): string {
-  const verb = isFilm(file) ? "play" : "show";
+  const verb = isVideo(file) ? "play" : "show";
   return `This browser cannot ${verb} ${lastPart(file.name)}. Download it, and open it with another program.`;
 }

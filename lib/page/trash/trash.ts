@@ -163,7 +163,7 @@ class TrashDialog {
     return { at, "up-to": upTo, except: "", body: others.map(({ name }) => name).join("\n") };
   }
 
-  /** Adds the film, the raw file and the edits of a photo, if the same command has deleted them. */
+  /** Adds the video, the raw file and the edits of a photo, if the same command has deleted them. */
   #withCompanions(name: string): string[] {
     const files = this.#files.filter((file) => !file.isOther);
     const shot = files.find((file) => file.name === name && isShot(file));

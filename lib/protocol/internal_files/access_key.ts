@@ -41,7 +41,7 @@ export interface AccessKey {
   readonly label?: string;
   /** For a link: the name of the person who has made it, for the guests. */
   readonly from?: string;
-  /** Whether photos and films are sent without the GPS position where they were taken (`lib/files/photos/gps.ts`). */
+  /** Whether photos and videos are sent without the GPS position where they were taken (`lib/files/photos/gps.ts`). */
   readonly hidesPlaces?: true;
   /** For a link: whether messengers get a photo for their preview (`lib/web/auth/link_page.ts`). */
   readonly cover?: true;

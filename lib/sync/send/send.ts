@@ -246,7 +246,7 @@ class Sender {
         return { type: "failed" as const, step, error };
       }
     };
-    // A mirror's note must not wait for a film that does not fit.
+    // A mirror's note must not wait for a video that does not fit.
     const restAfter = (step: Upload) => this.#options.mode !== "whole" && isSmall(step) ? 0 : unsentBytes - step.size;
     const put = stageBy((client, step) =>
       this.#putFile(client, step, { progress, stages: true, following: restAfter(step) })

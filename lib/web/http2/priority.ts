@@ -2,7 +2,8 @@
  * The order in which the replies of one connection are sent, so that a thin line brings first what a page needs first.
  *
  * 1. The parts of a page go one after the other: by the request's `Priority` (RFC 9218), then the oldest.
- * 2. Films and other large downloads take turns. Beside a page they get a quarter of the bytes, whatever their priority.
+ * 2. Videos and other large downloads take turns. Beside a page they get a quarter of the bytes, whatever their
+ *    priority.
  */
 
 /** The size from which a reply is a large download, in bytes: for the types of {@linkcode pageTypes}, and for others. */

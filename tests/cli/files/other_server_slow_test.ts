@@ -9,7 +9,7 @@ import { type Owner, testAsOwner } from "../owner.ts";
 
 const film = "x".repeat(200_000);
 
-/** Defines a test whose first server is too small for the film. The others have this much room. */
+/** Defines a test whose first server is too small for the video. The others have this much room. */
 function testBeside(
   name: string,
   { rooms = [1e8], body }: { rooms?: number[]; body: (owner: Owner) => Promise<void> },

@@ -82,7 +82,7 @@ async function asOwner(path: string, init: RequestInit = { method: "POST" }): Pr
   return answer;
 }
 
-/** Puts photos of 12 megapixels, which all differ, and a film that no browser can play. */
+/** Puts photos of 12 megapixels, which all differ, and a video that no browser can play. */
 async function fillAlbum(): Promise<void> {
   const camera = await browser.newPage();
   const motifs: Buffer[] = [];

@@ -6,7 +6,7 @@ import { chosenFile, startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { openAsOwner } from "./owner_page.ts";
 
-/** A ring with three photos of two days in `trip/`: a Live Photo, one with a raw file, and a plain one. And a film. */
+/** A ring with three photos of two days in `trip/`: a Live Photo, one with a raw file, and a plain one. And a video. */
 async function startTrip() {
   const album = await startAlbum();
   const files = {

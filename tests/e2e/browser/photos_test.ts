@@ -1,4 +1,4 @@
-/** Photos and films: tiles in the list, and one after the other in full size. */
+/** Photos and videos: tiles in the list, and one after the other in full size. */
 import { assertEquals } from "@std/assert";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { jpeg, png } from "../../files/photos/samples.ts";

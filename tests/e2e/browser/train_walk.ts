@@ -1,5 +1,5 @@
 /**
- * `deno task train`: a phone adds photos and a film over a slow line that breaks again and again. The exit code is 1
+ * `deno task train`: a phone adds photos and a video over a slow line that breaks again and again. The exit code is 1
  * unless each file arrives once, and at most a tenth of the bytes is sent twice.
  */
 import { parseArgs } from "@std/cli";

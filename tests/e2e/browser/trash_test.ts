@@ -42,7 +42,7 @@ Deno.test({
       await watched.waitForCount(".deleted-file", 0);
       await page.click(".bin button:text-is('Close')");
 
-      // A photo returns with the film that was deleted with it, and without a raw file that was deleted earlier.
+      // A photo returns with the video that was deleted with it, and without a raw file that was deleted earlier.
       const photo = new Uint8Array(await takePhoto(page, 2));
       for (const name of ["1.jpg", "1.MOV", "1.dng", "2.jpg"]) {
         await send(`www/live/${name}`, { method: "PUT", body: photo });

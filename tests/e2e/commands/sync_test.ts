@@ -350,7 +350,7 @@ testOnRing(
   "--watch uploads a film when it is complete, and other files meanwhile",
   async ({ machine, first: server }) => {
     await save(machine, { "index.html": "old", "old.mp4": "old" });
-    // The ring has the film a moment before the command says so.
+    // The ring has the video a moment before the command says so.
     const watching = server.runClient(["--sync", "site", "--watch"], { until: /put film\.mp4/ });
     const two = "index.html old.mp4";
     await eventually(async () => await names(server) === two, { what: "the first sync" });

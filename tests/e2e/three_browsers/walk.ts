@@ -97,7 +97,7 @@ async function withClock(path: string): Promise<Record<string, string>> {
 }
 
 /**
- * Six photos, a film and a side file; and one more photo for the guest. The `late` photo is for uploads that are held.
+ * Six photos, a video and a side file; and one more photo for the guest. The `late` photo is for uploads that are held.
  */
 async function makeFiles(machine: Machine): Promise<{ files: string[]; late: string }> {
   await using browser = await launchBrowser();
@@ -333,7 +333,7 @@ async function openDisguisedPages(tab: Tab, login: Login): Promise<void> {
   assertEquals(await tab.value("localStorage.ran"), null);
 }
 
-/** Moves a photo with the picker of folders. Its edits go along, and a film without its date stays. */
+/** Moves a photo with the picker of folders. Its edits go along, and a video without its date stays. */
 async function movePhoto(
   tab: Tab,
   { photo, film, ...login }: Login & { photo: string; film: string },

@@ -1,4 +1,4 @@
-/** Photos and films without the place where they were taken, and their dates. */
+/** Photos and videos without the place where they were taken, and their dates. */
 import { assert, assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { readFacts } from "../../../lib/files/photos/dates.ts";

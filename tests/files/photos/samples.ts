@@ -1,5 +1,6 @@
 /**
- * Small photos and films with metadata, as cameras and editors write them. They say `SECRET` wherever a place could be.
+ * Small photos and videos with metadata, as cameras and editors write them. They say `SECRET` wherever a place could
+ * be.
  */
 import { Buffer } from "node:buffer";
 import { crc32, deflateSync } from "node:zlib";
@@ -82,7 +83,7 @@ export const webp = riff(
   join(...["WEBP", riff("VP8 ", join("PIXELS.")), riff("EXIF", join(tiff))], riff("XMP ", join("SECRET"))),
 );
 
-/** A box of a film or of a HEIC file. */
+/** A box of a video or of a HEIC file. */
 export function box(type: string, ...content: readonly (string | ArrayLike<number>)[]): Buffer {
   const bytes = join(...content);
   return join(big(8 + bytes.length), type, bytes);
@@ -106,7 +107,7 @@ export function film(...more: readonly Buffer[]): Buffer {
   );
 }
 
-/** A film with a further track, as Android phones and action cameras write it. Its three samples are in two chunks. */
+/** A video with a further track, as Android phones and action cameras write it. Its three samples are in two chunks. */
 export function filmWithTrack(description: Buffer): Buffer {
   const [head, data] = [box("ftyp", "isom"), box("mdat", "SECRETSECRET.PIXELSSECRET")];
   const tables = [

@@ -49,7 +49,7 @@ Deno.test({
     const folder = await Deno.makeTempDir();
     using cleanup = new DisposableStack();
     cleanup.defer(() => Deno.removeSync(folder, { recursive: true }));
-    // The content of the film is a hole, which takes no room.
+    // The content of the video is a hole, which takes no room.
     using file = await Deno.create(`${folder}/a.zip`);
     await file.write(await bytesOf(zip, 0, 100));
     await file.seek(large.size, Deno.SeekMode.Start);

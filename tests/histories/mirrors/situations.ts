@@ -232,7 +232,7 @@ const fileAndFolder: MachineKind<{ readonly contents: readonly Content[]; readon
   },
 };
 
-/** Puts a film that does not fit on a machine. It is stuck until there is room, and a small file goes on. */
+/** Puts a video that does not fit on a machine. It is stuck until there is room, and a small file goes on. */
 const smallDisk: MachineKind<{ readonly content: Content }> = {
   weight: 1,
   choose: (dice) => ({ content: dice.shortContent() }),

@@ -72,7 +72,7 @@ export const squeeze: StepKind<{ readonly name: string; readonly content: Conten
 };
 
 /**
- * Sends the first part of a film, and closes the connection. The server keeps the part, so that the client can go on.
+ * Sends the first part of a video, and closes the connection. The server keeps the part, so that the client can go on.
  */
 async function cancelUpload({ actor, actor: { server } }: Scene): Promise<void> {
   actor.say("# an upload is cancelled");

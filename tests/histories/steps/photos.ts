@@ -26,14 +26,14 @@ export const lookAt: StepKind<{ readonly name: string } & ByGuest> = {
   }),
 };
 
-/** Uploads a film that has a place. */
+/** Uploads a video that has a place. */
 export const putFilm: typeof put = {
   weight: 3,
   choose: (dice) => ({ name: `${dice.folder()}y.txt`, content: `film${dice.id}`, via: "http" }),
   plan: put.plan,
 };
 
-/** Makes a link that leaves out places, for the folder of a film. */
+/** Makes a link that leaves out places, for the folder of a video. */
 export const placelessLink: typeof link = {
   weight: 12,
   choose(dice) {

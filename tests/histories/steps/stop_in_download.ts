@@ -1,4 +1,4 @@
-/** A step in which a server stops while a visitor downloads a film from it. */
+/** A step in which a server stops while a visitor downloads a video from it. */
 import { Buffer } from "node:buffer";
 import type { RingClient } from "../../../lib/client/client.ts";
 import { passTime } from "../clock.ts";
@@ -14,7 +14,7 @@ const filmBytes = 12_000_000;
 const pauseMs = 7000;
 
 /**
- * The film has to arrive. Meanwhile the server answers other visitors, stores a file, and obeys a new password. The
+ * The video has to arrive. Meanwhile the server answers other visitors, stores a file, and obeys a new password. The
  * ring of the history stays as it is.
  */
 export const stopInDownload: StepKind<{ readonly other: "none" | "hidden" | "public" }> = {

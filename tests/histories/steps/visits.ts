@@ -55,7 +55,7 @@ export const siteFirst: StepKind = {
   },
 };
 
-/** A site in a new ring. Its second server has no room for a private film. */
+/** A site in a new ring. Its second server has no room for a private video. */
 interface Club {
   readonly ring: Ring;
   readonly full: Server;

@@ -86,7 +86,7 @@ Deno.test("a new server lists versions if it becomes full while the request wait
     (client) => client.close(),
   );
   await other.put("film", { size: 200_000, body: bytesOf(200_000) });
-  // With this many files before it, the film is refused only after the request has arrived.
+  // With this many files before it, the video is refused only after the request has arrived.
   for (let n = 0; n < 200; n++) await other.put(`${n}`, { size: 1, body: bytesOf(1) });
   const full = await startServer({ ip, port: 0, previous: ring.server().address, bytesMax: 100_000 });
   ring.servers.push(full);

@@ -24,7 +24,7 @@ async function withSmall(owner: Owner, more: Partial<ServerOptions> = {}): Promi
   return second;
 }
 
-/** Leaves the second server's disk no room for a film. Its quota would not keep a staged file away. */
+/** Leaves the second server's disk no room for a video. Its quota would not keep a staged file away. */
 function fillDisk(owner: Owner): Disposable {
   return new SmallDisk(owner.path("second"), { freeBytes: 500_000, isReported: true });
 }

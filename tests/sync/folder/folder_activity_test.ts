@@ -3,7 +3,7 @@ import { FolderActivity } from "../../../lib/sync/folder/folder_activity.ts";
 import { needsLinux } from "../../support/system.ts";
 
 /**
- * The events that Linux sends while a program writes a film for two minutes, with pauses of 30 s, and sets its date.
+ * The events that Linux sends while a program writes a video for two minutes, with pauses of 30 s, and sets its date.
  */
 const slowFilm = [
   { at: 0, kind: "create" },

@@ -4,7 +4,7 @@ import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
-/** Mirrors a film, and then ignores its folder together with a new one. */
+/** Mirrors a video, and then ignores its folder together with a new one. */
 async function ignoreUnsent(owner: Owner, mirrors: PlayedMirrors): Promise<void> {
   owner.save({ "a/videos/sent.mp4": "sent" });
   await mirrors.pass(1000);

@@ -52,7 +52,7 @@ export class DownloadSpace {
     const wanted = groups.reduce((sum, { bytes }) => sum + bytes, 0);
     const isLarge = groups.some(({ bytes }) => bytes > batchBytesMax);
     // Two batches may each fit, but not both. The free space tells only when the first has arrived. Small files never
-    // wait for a film.
+    // wait for a video.
     const mustWait = () => {
       const others = [...this.#running.values()].filter((other) => isLarge || !other.isLarge);
       return others.length > 0 && others.reduce((sum, { bytes }) => sum + bytes, wanted) > aside.freeBytes;

@@ -25,7 +25,7 @@ const shortCutMs = 1300;
 /** The sizes of an album's files in bytes: photos, and many thumbnails. A thin line needs 25 s for them. */
 const album: readonly number[] = Array.from({ length: 150 }, (_, index) => index < 4 ? 3_000_000 : 20_000);
 
-/** The size of a film, which is larger than the reserve that a server keeps on its disk. */
+/** The size of a video, which is larger than the reserve that a server keeps on its disk. */
 const filmBytes = 12_000_000;
 
 /** The photos of a gallery, and their sizes in bytes. A thin line needs 40 s for them. */
@@ -94,7 +94,7 @@ async function playOutage(stage: Stage): Promise<void> {
   for (const server of both) await confirmLack(stage, { server, filesInAll });
 }
 
-/** The disk of the rented machine is full when a film comes from home. Later it has room again. */
+/** The disk of the rented machine is full when a video comes from home. Later it has room again. */
 async function playFullDisk(stage: Stage): Promise<void> {
   const { rented, home, disk } = stage.servers;
   if (!disk.canFill) throw new Error("Cannot mount a small disk: this needs a loop device");
@@ -193,7 +193,7 @@ async function playMissedDeploy(stage: Stage): Promise<void> {
   noteEvent(stage, `a new photo gives ${status} after ${seconds.toFixed(1)} s; the line needs ${lineSeconds} s`);
 }
 
-/** The disk of the rented machine is full when a deploy brings a film. Then that server is alone, and restarts. */
+/** The disk of the rented machine is full when a deploy brings a video. Then that server is alone, and restarts. */
 async function playOversizedDeploy(stage: Stage): Promise<void> {
   const { servers, servers: { rented, home, disk }, site, visitors } = stage;
   if (!disk.canFill) throw new Error("Cannot mount a small disk: this needs a loop device");
