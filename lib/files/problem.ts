@@ -1,4 +1,4 @@
-/** The answer to a request that fails, as a value and as an error. Each door sends it in its own format. */
+/** The answer to a request that fails, as a value and as an error. Each front end sends it in its format. */
 
 /** Header fields by their names in canonical case; those with the value `undefined` are not sent. */
 export type ReplyFields = Readonly<Record<string, string | undefined>>;

@@ -143,7 +143,7 @@ export class LinkQuota {
     });
   }
 
-  /** The `files` of a key, whose writes keep to its limit at every door. */
+  /** The `files` of a key, whose writes keep to its limit in every front end. */
   limited(files: Files, key: Key): Files {
     const { limit } = key;
     if (limit === undefined) return files;

@@ -1,6 +1,6 @@
 /**
- * The layers of `lib/`, and who may import whom. `docs/architecture.md` draws them: the doors (cli, web, page) stand on
- * the engines (sync, files), and no engine imports a door.
+ * The layers of `lib/`, and who may import whom. `docs/architecture.md` draws them: the front ends (cli, web, page)
+ * stand on the engines (sync, files), and no engine imports a front end.
  */
 
 import { fileURLToPath } from "node:url";
