@@ -117,6 +117,7 @@ Deno.test({
 
 /** The pages for contributors, which stand beside the code. */
 const notes = [
+  "lib/INDEX.md",
   "lib/README.md",
   "lib/files/access/COMPUTERS.md",
   "lib/files/access/DESIGN.md",
