@@ -53,6 +53,6 @@ export function urlOf(
  * The path that a proxy adds to the `url` of a site, such as `files/`. It is a field of its own, as older releases
  * accept no path in `url`.
  */
-export function proxyPathOf(site: (SiteAddress & { readonly path?: string }) | undefined): string {
+export function proxyPathOf(site: SiteAddress | undefined): string {
   return site?.path ?? "";
 }

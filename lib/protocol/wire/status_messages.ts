@@ -78,7 +78,10 @@ export interface ListedMember extends ReturnType<typeof readListedMember> {
 
 /** The `url` at which browsers find the files of a `folder`. Both end in a slash; the folder is empty for all files. */
 export type SiteAddress = ReturnType<typeof readSite>;
-const readSite = objectOf({ url: readUrl, folder: textUpTo(nameBytesMax) });
+const readSite = objectOf({ url: readUrl, folder: textUpTo(nameBytesMax) }, {
+  /** The path of `--site-url`, without its first slash: a reverse proxy shows the site there. Absent at the root. */
+  path: textUpTo(nameBytesMax),
+});
 
 /** The older versions that a server has evicted before their time, since it was started. */
 export type DroppedEarly = ReturnType<typeof readDroppedEarly>;
