@@ -105,7 +105,7 @@ export const rules = {
   domains: ({ result }: Evidence) => result.wrongSites ?? [],
 
   /** The trash lists exactly the files that can come back (`trash.ts`). */
-  bin: ({ result }: Evidence) => result.wrongTrash ?? [],
+  trash: ({ result }: Evidence) => result.wrongTrash ?? [],
 
   /** No read succeeds with wrong bytes, also in ranges of a damaged file. */
   bytes: ({ result }: Evidence) => result.wrongBytes ?? [],
