@@ -12,6 +12,9 @@ export class LocalError extends Error {
 export const notUtf8Reason =
   "its name is not UTF-8: rename it, for example with `convmv -f latin1 -t utf8 --notest FILE`";
 
+/** The advice for a file of rules that cannot be read. */
+export const repairAdvice = "Correct the permissions with chmod or chown, or replace a broken link with its file";
+
 /**
  * Turns an error of the operating system into a {@linkcode LocalError}. Returns other errors as they are.
  *

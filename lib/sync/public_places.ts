@@ -3,6 +3,7 @@ import type { RingClient } from "../client/client.ts";
 import { isClosing } from "../protocol/internal_files/marker.ts";
 import { internalNames, placeOf } from "../protocol/internal_files/names.ts";
 import { isPublished } from "../protocol/internal_files/privacy.ts";
+import { hasWeb } from "../protocol/internal_files/visited_folder.ts";
 import { foldersOf, isWithin } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 
@@ -13,8 +14,7 @@ import type { FileRecord } from "../ring/file_record.ts";
  */
 export async function findPublic(client: RingClient, names: readonly string[]): Promise<readonly string[]> {
   const status = await client.status();
-  const hasWeb = status.sites !== undefined || status.members.some(({ web }) => web !== undefined);
-  if (!hasWeb) return [];
+  if (!hasWeb(status)) return [];
   const found: string[] = [];
   const known = new Map<string, Promise<string | undefined>>();
   for (const name of names.filter((name) => isPublished(status, name))) {

@@ -25,7 +25,7 @@ import { describeFailure } from "../failure.ts";
 import { dryRunFlag, uploadFlags, uploadNote, yesFlag } from "../flags/common_flags.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 import { readRingFolder } from "../flags/ring_names.ts";
-import { carryOutSync, type PlannedSync, previewSync, printSync } from "./sync_steps.ts";
+import { carryOutSync, type PlannedSync, previewSync, printSync, refuseUnreadable } from "./sync_steps.ts";
 import { Uploads } from "./uploads.ts";
 
 /** The delay before a failed sync of a watched folder is retried, in milliseconds: the first, and the longest. */
@@ -186,12 +186,13 @@ async function compareAndSync(context: CommandContext, wanted: PlacedSync, watch
   }
   const postponed = watched && await awaitRest(context, { wanted, seen, plan, watched, changedAt });
   if (postponed !== undefined) return postponed;
+  const uploads = new Uploads(context);
+  if (seen.unreadable.length > 0 && !dryRun) return refuseUnreadable(context, { seen, plan, uploads });
   // A preview deletes nothing yet, and `ring publish` asks.
   if (!preview) assertHasFiles({ wanted, seen, plan });
   const forecast = needsForecast(seen.status)
     ? await planReaders(context, { ...seen, plan, spared: plan.spared })
     : undefined;
-  const uploads = new Uploads(context);
   uploads.warn(findPublishedOfOtherHosts({ ...seen, prefix }, plan.deleted));
   uploads.warn(findIgnoredPasswords(seen.found));
   uploads.warn(await findPasswordGaps(context, { files: seen.files, deleted: plan.deleted }));

@@ -21,9 +21,10 @@ import { findLosingPassword } from "../../sync/deploy/removed_passwords.ts";
 import { isInFolder, type Observed, type WantedDeploy } from "../../sync/deploy/observe.ts";
 import { reportSpared } from "../../sync/deploy/spared_files.ts";
 import { BucketTags } from "../../sync/folder/bucket_tags.ts";
-import { exclusionLines } from "../../sync/folder/excluded_files.ts";
+import { exclusionLines, ignoreFileName } from "../../sync/folder/excluded_files.ts";
+import { hasRules, type UnreadableFile } from "../../sync/folder/local_files.ts";
 import { findIgnoredLines, hasServiceWorker } from "../../sync/folder/site_rule_files.ts";
-import { LocalError } from "../../sync/local_error.ts";
+import { LocalError, repairAdvice } from "../../sync/local_error.ts";
 import { areInBucket } from "../../sync/places.ts";
 import { privateFoldersOf } from "../../sync/public_places.ts";
 import {
@@ -37,6 +38,7 @@ import {
 import { canChange, type SendOptions } from "../../sync/send/send.ts";
 import { isDeletion, isUpload, type Step } from "../../sync/send/step.ts";
 import { joined } from "../../sync/shared_lists.ts";
+import { namesText } from "../../sync/words.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
 import { describeFailure, exitCodeFor } from "../failure.ts";
@@ -58,9 +60,29 @@ export interface PlannedSync {
 
 const otherFolderAdvice = "To keep files private, name another folder: --to FOLDER/";
 
+/** Ends a deploy or a preview that cannot read all files of the site. */
+export function refuseUnreadable(
+  context: CommandContext,
+  { seen: { found, unreadable }, plan, uploads }: Pick<PlannedSync, "seen" | "plan" | "uploads">,
+): Outcome {
+  for (const { path, error } of unreadable) uploads.fail(error, { path });
+  context.warn(`Nothing was changed, as ${unreadableText(unreadable)}`);
+  const { json, ...outcome } = uploads.conclude(found.files.length + unreadable.length);
+  return { ...outcome, json: { ...json, deleted: [], same: plan.sameCount } };
+}
+
+/** Why unreadable files stop a deploy, and what to do. To exclude a `_headers` would open its folder. */
+function unreadableText(unreadable: readonly UnreadableFile[]): string {
+  const names = namesText(unreadable.map(({ path }) => path));
+  const remedy = unreadable.some(({ name }) => hasRules(name))
+    ? repairAdvice
+    : `Correct the permissions with chmod or chown, or list what is no part of the site in ${ignoreFileName}`;
+  return `the site needs files that cannot be read${names}. ${remedy}`;
+}
+
 /** `--dry-run`: prints the steps, and the server's verdict. */
 export async function printSync(context: CommandContext, sync: PlannedSync): Promise<Outcome> {
-  const { wanted, seen: { found, status }, plan: { steps, sameCount: same } } = sync;
+  const { wanted, seen: { found, status, unreadable }, plan: { steps, sameCount: same } } = sync;
   const planned = printPlanned(
     context,
     steps.map((step) => isDeletion(step) ? { type: "delete", name: step.name } : plannedPut(step)),
@@ -69,10 +91,12 @@ export async function printSync(context: CommandContext, sync: PlannedSync): Pro
   context.print(planSummary(wanted.folder, { put, deleted, same }));
   for (const line of exclusionLines(found.excluded)) context.warn(line);
   for (const { error } of found.failures) context.warn(describeFailure(error).message);
+  if (unreadable.length > 0) context.warn(`The deploy would change nothing, as ${unreadableText(unreadable)}`);
   for (const sentence of findIgnoredLines(found.files)) context.warn(sentence);
   const others = await reportOtherFiles(context, { ...sync, isDone: false });
   const json = { ...planned, same, ...others, ...await reportForeseen(context, sync) };
-  const outcome = { exitCode: found.failures.length === 0 ? exitCodeFor(found.excluded) : exitCode.failed, json };
+  const hasFailed = found.failures.length + unreadable.length > 0;
+  const outcome = { exitCode: hasFailed ? exitCode.failed : exitCodeFor(found.excluded), json };
   return await printLastLines(context, { outcome, names: [wanted.prefix], hasChanged: false, known: status });
 }
 
@@ -88,7 +112,13 @@ export async function previewSync(context: CommandContext, sync: PlannedSync): P
   uploads.reportFound(found);
   const isBack = (name: string) => isInFolder(wanted, name);
   const facts = { folder: prefix, files: found.files.length, ...optional("since", status.deployed) };
-  const { sha256, putCount } = await uploads.keepPreview(stepsOf(sync), { path: folder, status, isBack, facts });
+  const { sha256, putCount } = await uploads.keepPreview(stepsOf(sync), {
+    path: folder,
+    status,
+    isBack,
+    facts,
+    needsAllFiles: sync.seen.isSite,
+  });
   await uploads.reportExcluded(expectedExclusions(sync));
   const deleted = plan.deleted.map(({ name }) => name).filter((name) => !isBack(name));
   const summary = planSummary(folder, { put: putCount, deleted: deleted.length, same: plan.sameCount });
@@ -125,6 +155,7 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
     status,
     isBack: (name) => isInFolder(wanted, name),
     deploy,
+    needsAllFiles: sync.seen.isSite,
   });
   await uploads.reportExcluded(expectedExclusions(sync));
   const { putNames, deleted, hasReplaced, canRetry } = uploads;

@@ -38,7 +38,9 @@ import { Tally } from "./tally.ts";
 const fileWords = ["file", "files"] as const;
 
 /** Options of `send`, and the local `path` for the report of an error. */
-type UploadOptions = Pick<SendOptions, "status" | "deploy" | "isBack" | "tags"> & { readonly path: string };
+type UploadOptions = Pick<SendOptions, "status" | "deploy" | "isBack" | "tags" | "needsAllFiles"> & {
+  readonly path: string;
+};
 
 type JudgeOptions = Pick<SendOptions, "mode" | "tags"> & { readonly status: StatusAnswer };
 
@@ -187,7 +189,7 @@ export class Uploads {
     }
     const advice = `Run the command again${this.#lacksSpace ? " when there is room" : ""}`;
     this.#tally.reportRepeated();
-    if (isWhole && this.canRetry) {
+    if (isWhole && (this.canRetry || left.length > 0)) {
       const changed = doneCount === 0 ? "Nothing was changed" : `Only ${countText(doneCount, fileWords)} changed`;
       this.#context.warn(`${changed} because of these errors. ${advice}`);
     } else if (left.length > 0) {
@@ -205,7 +207,7 @@ export class Uploads {
   }
 
   /** Reports the problems that were found in folders, and the rules of a site that will not work. */
-  reportFound({ files, failures, skipped, excluded, places, moved = [] }: LocalFiles): void {
+  reportFound({ files, failures, skipped, excluded, places, moved = [] }: Omit<LocalFiles, "unreadable">): void {
     this.#listed = { files, places, moved };
     this.warn([...findIgnoredLines(files), ...findUnmatched({ files, places })]);
     for (const sentence of skipped) {

@@ -134,7 +134,8 @@ a server on this machine. --port without --ip means a server on this machine.
 /** The rules of `ring put` and `ring sync`, for the help. */
 export const uploadNote = `\
 Uploads
-  If a path does not exist, nothing is uploaded. A file that cannot be read is skipped.
+  If a path does not exist, nothing is uploaded. A file that cannot be read is skipped,
+  but it stops the deploy of a site.
   Some files in a folder are excluded: version control (.git), secrets (.env, private
   keys), system files (.DS_Store, Thumbs.db, *~), and those that the file .ringignore
   lists by the rules of .gitignore. --all uploads them too, but never the data of ring

@@ -6,13 +6,14 @@ import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { isPage } from "../../protocol/change_order.ts";
 import { isPublished, isTopFolder } from "../../protocol/internal_files/privacy.ts";
-import { quotePath } from "../../protocol/records/name.ts";
+import { isForVisitors } from "../../protocol/internal_files/visited_folder.ts";
+import { isWithin, quotePath } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { system } from "../../runtime/system/system.ts";
 import { findPublished } from "../folder/excluded_files.ts";
 import { KnownHashes } from "../folder/known_hashes.ts";
-import { findLocalFiles, type LocalFile, type LocalFiles } from "../folder/local_files.ts";
+import { findLocalFiles, type LocalFile, type LocalFiles, type UnreadableFile } from "../folder/local_files.ts";
 import { Selection } from "../folder/selection.ts";
 import type { WatchedFolder } from "../folder/watched_folder.ts";
 import { LocalError, localFailure } from "../local_error.ts";
@@ -70,6 +71,10 @@ export interface Observed {
   readonly kept: ReadonlySet<string>;
   /** Whether the record of a file can change without an upload, at the same moment as the files. */
   readonly canRewrite: boolean;
+  /** Whether visitors can read the folder. Then the deploy needs all of its files. */
+  readonly isSite: boolean;
+  /** The files and folders that stop the deploy, as it cannot read them. */
+  readonly unreadable: readonly UnreadableFile[];
 }
 
 /**
@@ -107,7 +112,12 @@ export async function observeDeploy(context: Remote & Report, wanted: Observing)
   // Servers that know no site folder make a key upload each file of a change.
   const hasKey = (await context.connectOptions()).secret?.user !== undefined;
   const canRewrite = canChange(status, [{ name: prefix }]) && (!hasKey || status.keepsSite === true);
-  return { ...ring, found, selection, files, incomplete, same, before, own, kept, canRewrite };
+  const look = (name: string) => ring.markers.find((marker) => marker.name.normalize() === name);
+  const isSite = isForVisitors(prefix, { status, look }) &&
+    !found.places.some((place) => isWithin(prefix.normalize(), place));
+  const mounts = mountsIn(prefix, status);
+  const unreadable = found.unreadable.filter(({ name }) => isSite && !mounts.some((mount) => name.startsWith(mount)));
+  return { ...ring, found, selection, files, incomplete, same, before, own, kept, canRewrite, isSite, unreadable };
 }
 
 async function readFolder(
@@ -192,16 +202,19 @@ export function isInFolder({ folder, prefix }: WantedDeploy, name: string): bool
  */
 function withoutMounted(
   report: Report,
-  { files, prefix, status: { mounts = [] } }: {
+  { files, prefix, status }: {
     readonly files: readonly LocalFile[];
     readonly prefix: string;
     readonly status: StatusAnswer;
   },
 ): readonly LocalFile[] {
-  const inside = mounts.filter((folder) => folder.startsWith(prefix) && folder !== prefix);
-  const left = inside.filter((folder) => files.some(({ name }) => name.startsWith(folder)));
+  const left = mountsIn(prefix, status).filter((folder) => files.some(({ name }) => name.startsWith(folder)));
   for (const folder of left) {
     report.warn(`${folder} is left out, as it is in a bucket: sync it with --to ${folder}`);
   }
   return only(files, ({ name }) => !left.some((folder) => name.startsWith(folder)));
+}
+
+function mountsIn(prefix: string, { mounts = [] }: StatusAnswer): readonly string[] {
+  return mounts.filter((folder) => folder.startsWith(prefix) && folder !== prefix);
 }

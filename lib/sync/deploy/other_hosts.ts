@@ -27,12 +27,13 @@ interface Deployed {
 /** The local files of a deploy, with those of other hosts among the excluded ones. */
 export function withoutOtherHosts(deployed: Deployed): LocalFiles {
   const { found } = deployed;
-  const places = placesAmong([...found.files, ...found.excluded], deployed);
+  const places = placesAmong([...found.files, ...found.excluded, ...found.unreadable], deployed);
   if (places.length === 0) return found;
   const stays = (file: Named) => placeOf(file, deployed) === undefined;
   return {
     ...found,
     files: found.files.filter(stays),
+    unreadable: found.unreadable.filter(stays),
     excluded: [...found.excluded.filter(stays), ...places.map((name) => ({ name, reason: "otherHost" as const }))],
   };
 }

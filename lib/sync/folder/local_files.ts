@@ -2,12 +2,20 @@
 import { hash } from "node:crypto";
 import { basename, resolve, sep } from "node:path";
 import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
+import { redirectsName } from "../../files/site/redirects.ts";
 import { type ExclusionReason, exclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
-import { foldersAbove, isHeadersFile, nameError, quotePath, quoteText } from "../../protocol/records/name.ts";
+import {
+  foldersAbove,
+  headersName,
+  isHeadersFile,
+  nameError,
+  quotePath,
+  quoteText,
+} from "../../protocol/records/name.ts";
 import { compareText } from "../../ring/membership/member.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
-import { ArgumentError, LocalError, localFailure, notUtf8Reason } from "../local_error.ts";
-import { type ExcludedFile, readConfidential } from "./excluded_files.ts";
+import { ArgumentError, isMissing, LocalError, localFailure, notUtf8Reason } from "../local_error.ts";
+import { type ExcludedFile, ignoreFileName, readConfidential } from "./excluded_files.ts";
 import type { KnownHashes } from "./known_hashes.ts";
 import { ListedPlaces, privateListName } from "./private_list.ts";
 import { keptBytesMax, keptOverheadBytes, type SmallContent, smallContentOf, textBytesMax } from "./read_file.ts";
@@ -36,6 +44,8 @@ export interface LocalFiles {
   readonly wrong: readonly LocalFailure[];
   /** Files in folders that cannot be uploaded. */
   readonly failures: readonly LocalFailure[];
+  /** The files and folders that belong to a site, but cannot be read. Only a deploy stops for them. */
+  readonly unreadable: readonly UnreadableFile[];
   /** A sentence for each thing in a folder that is not a file, such as a broken link. */
   readonly skipped: readonly string[];
   /** Files in folders that do not belong on the web. */
@@ -52,6 +62,11 @@ export interface LocalFiles {
 export interface LocalFailure {
   readonly path: string;
   readonly error: unknown;
+}
+
+/** A file or a folder that cannot be read, with its name in the ring. */
+export interface UnreadableFile extends LocalFailure {
+  readonly name: string;
 }
 
 /** How to search. */
@@ -83,6 +98,7 @@ interface Search {
   readonly files: LocalFile[];
   readonly wrong: LocalFailure[];
   readonly failures: LocalFailure[];
+  readonly unreadable: UnreadableFile[];
   readonly skipped: string[];
   readonly excluded: ExcludedFile[];
   readonly ignoredHeaders: Pick<LocalFile, "path" | "name">[];
@@ -137,6 +153,7 @@ export async function findLocalFiles(paths: readonly string[], options: FindOpti
     files: [],
     wrong: [],
     failures: [],
+    unreadable: [],
     skipped: [],
     excluded: [],
     ignoredHeaders: [],
@@ -283,8 +300,24 @@ async function addEntry(found: FoundEntry, search: Search): Promise<void> {
     await addFolder({ folder: path, prefix: name, selection, published: inside }, search);
   } catch (cause) {
     if (cause instanceof ArgumentError) throw cause;
-    search.failures.push({ path, error: localFailure(cause, `put ${quotePath(path)}`) });
+    const error = localFailure(cause, `put ${quotePath(path)}`);
+    search.failures.push({ path, error });
+    if (isUnreadable(found, cause)) search.unreadable.push({ path, name, error });
   }
+}
+
+/** Whether an entry that has failed is a part of the site: it exists, and has a valid name. */
+function isUnreadable({ name, entry }: FoundEntry, cause: unknown): boolean {
+  if (nameError(name.replace(/\/$/, "")) !== undefined || name.includes("\ufffd")) return false;
+  // Only root may read this folder, and `--all` includes it.
+  if (entry.name === "lost+found") return false;
+  const isGone = isMissing(cause) || cause instanceof Deno.errors.FilesystemLoop;
+  return !isGone || (entry.isSymlink && hasRules(name));
+}
+
+/** Whether a file says how a site is served, or which files belong to it. A site is not whole without it. */
+export function hasRules(name: string): boolean {
+  return [headersName, redirectsName, ignoreFileName].includes(basename(name));
 }
 
 /** Adds something in a folder that is not a folder itself. */
@@ -311,6 +344,7 @@ function addFile({ path, name, entry: { isSymlink }, selection }: FoundEntry, se
     ? (info === undefined ? "the link is broken" : "the link does not lead to a file")
     : (info === undefined ? "it was removed" : "it is not a file");
   search.skipped.push(`Skipped ${quotePath(path)}: ${what}`);
+  if (isSymlink && hasRules(name)) search.unreadable.push({ path, name, error: cannotPut(path, what) });
 }
 
 /**

@@ -22,7 +22,7 @@ import { containsSecret, type Fingerprint } from "../../protocol/wire/fingerprin
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { ifFound, isDataDirectory } from "../../storage/system/data_directory.ts";
 import { backupListName } from "../backup/backup_list.ts";
-import { LocalError } from "../local_error.ts";
+import { LocalError, repairAdvice } from "../local_error.ts";
 import { ignoreFileName } from "./excluded_files.ts";
 import { privateListName } from "./private_list.ts";
 import { readTextFile } from "./read_file.ts";
@@ -228,7 +228,10 @@ export class SecretFiles {
 export async function readIgnoreFile(folder: string): Promise<readonly string[]> {
   const path = `${folder.replace(/\/+$/, "")}/${ignoreFileName}`;
   if (ifFound(() => Deno.lstatSync(path)) === undefined) return [];
-  const text = await readTextFile(path, "rules");
+  const text = await readTextFile(path, "rules").catch((error) => {
+    const isOfSystem = error instanceof LocalError && error.cause !== undefined;
+    throw isOfSystem ? new LocalError(`${error.message}. ${repairAdvice}`, { cause: error.cause }) : error;
+  });
   // With a damaged rule, files that should be ignored would be uploaded. PowerShell appends lines in UTF-16.
   if (text.includes("\ufffd") || text.includes("\0")) {
     throw new LocalError(`Cannot read the rules in ${JSON.stringify(path)}: save them as UTF-8`);

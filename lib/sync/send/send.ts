@@ -19,7 +19,7 @@ import { SharedTexts } from "../../protocol/wire/shared_texts.ts";
 import { describeAbsence, releasesWithout } from "../../ring/abilities.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import type { BucketTags } from "../folder/bucket_tags.ts";
-import { LocalError } from "../local_error.ts";
+import { isMissing, LocalError } from "../local_error.ts";
 import { areInBucket } from "../places.ts";
 import { noProgress, type Progress, type Report } from "../report.ts";
 import { only } from "../shared_lists.ts";
@@ -34,9 +34,7 @@ const packedFilesMin = 2 * uploadsMax;
 
 /** How the steps depend on each other. Where no list is possible, all modes go one by one. */
 export type Mode =
-  /**
-   * All at one moment. If the ring fails or refuses a file, nothing changes. A file that cannot be read is left out.
-   */
+  /** All at one moment. If the ring fails or refuses a file, nothing changes. */
   | "whole"
   /** Atomically, but files that the ring refuses are left out. A single upload without conditions is sent as a PUT. */
   | "together"
@@ -51,6 +49,8 @@ export interface SendOptions {
   readonly status?: StatusAnswer | undefined;
   /** Present if the steps change whole folders (`deployOf`). */
   readonly deploy?: Deploy | undefined;
+  /** Whether a file that cannot be read stops a whole change. Otherwise it is left out, as a deleted one always is. */
+  readonly needsAllFiles?: boolean;
   /** The files that have to be private. */
   readonly privateParts?: PrivateParts;
   /** Whether the user has saved a file of this name since the plan was made: then it is not deleted. */
@@ -202,13 +202,13 @@ class Sender {
     const failed = new Set<Step>();
     const others = () => only(steps, (step) => !failed.has(step));
     const progress = this.#beginProgress(uploads);
-    let hasRingFailed = false;
+    let isStopped = false;
     try {
       await this.#stagePacks(uploads, progress);
       const rest = uploads.filter((step) => !this.#staged.has(step));
       for await (const result of this.#stageFiles(rest, progress)) {
         failed.add(result.step);
-        hasRingFailed ||= isOfRing(result.error);
+        isStopped ||= isOfRing(result.error) || this.#lacksFile(result);
         yield result;
       }
     } catch (error) {
@@ -217,9 +217,15 @@ class Sender {
     } finally {
       progress.clear();
     }
-    if (!isWhole || !hasRingFailed) return this.#stillWanted(others());
+    if (!isWhole || !isStopped) return this.#stillWanted(others());
     yield* others().map(leave);
     return undefined;
+  }
+
+  /** Whether a file has failed that the other steps need. */
+  #lacksFile(result: Result): boolean {
+    if (!this.#options.needsAllFiles || result.type !== "failed" || !isUpload(result.step)) return false;
+    return result.error instanceof LocalError && !isMissing(result.error.cause);
   }
 
   /**
@@ -365,9 +371,9 @@ class Sender {
   async *#oneByOne(steps: readonly Step[]): AsyncGenerator<Result, void, void> {
     const turns = [...orderChanges(steps, isDeletion)];
     try {
-      for (let hasRingFailed = false; !hasRingFailed && turns.length > 0;) {
+      for (let isStopped = false; !isStopped && turns.length > 0;) {
         for await (const result of this.#changeTurn(this.#stillWanted(turns.shift() ?? []))) {
-          hasRingFailed ||= stopsLaterTurns(result);
+          isStopped ||= stopsLaterTurns(result) || this.#lacksFile(result);
           yield result;
         }
       }
