@@ -29,6 +29,8 @@ export interface Plan {
   readonly undone?: LoggedCommand;
   /** The ID of another command that the user may mean. */
   readonly rival?: string;
+  /** Present if the command has deployed a site: its folder. All steps then have to be one deploy. */
+  readonly site?: string;
 }
 
 /** The options of {@linkcode readPlan}. */
@@ -113,6 +115,7 @@ export async function readPlan(
     steps: pages.flatMap(({ steps }) => steps),
     ...(command === undefined ? {} : { command }),
     ...(pages[0]?.rival && { rival: pages[0].rival }),
+    ...(pages[0]?.site !== undefined && { site: pages[0].site }),
     ...(undone.length === 0 ? {} : { undone: undone.reduce(joinWrites) }),
   };
 }

@@ -218,21 +218,22 @@ export class Remote {
   }
 
   /**
-   * Uses another server from now on if the server is full and lacks files: it cannot answer requests about older
-   * versions then. Stays with the full server if no other one answers.
+   * Uses another server from now on if the server lacks files or versions: it cannot answer requests about older
+   * versions then. Stays with that server if no other one answers.
    */
   async useStandIn(): Promise<void> {
     const status = await this.status();
     const addresses = standInsOf(status);
     if (addresses.length === 0) return;
+    const lack = `${status.address} ${status.readOnly ? "is full and lacks files" : "is catching up"}`;
     try {
       const address = await this.#findAnswering(addresses);
-      this.remark(`${status.address} is full and lacks files, using ${address}`);
+      this.remark(`${lack}, using ${address}`);
       this.useServers([address]);
       this.#answering = address;
     } catch (error) {
       if (!(error instanceof RingError)) throw error;
-      this.remark(`${status.address} is full and lacks files. ${error.message}`);
+      this.remark(`${lack}. ${error.message}`);
     }
   }
 

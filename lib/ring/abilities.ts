@@ -9,7 +9,7 @@
 
 /** The releases, the oldest first. Those before 0.9.0 all call themselves 0.1.0, so they go by their commits. */
 const unnumbered = ["298c1a54", "10f43019", "1cb40d3e", "acb5577a", "b001c4b7", "a824f753"] as const;
-export const releases = [...unnumbered, "0.9.0", "0.10.0", "1.0.0", "1.1.0", "1.2.0", "1.3.0"] as const;
+export const releases = [...unnumbered, "0.9.0", "0.10.0", "1.0.0", "1.1.0", "1.2.0", "1.3.0", "1.4.0"] as const;
 
 interface Row {
   /** The first release that has the ability. */
@@ -53,6 +53,8 @@ export const abilities = {
   namesGains: { since: "1.1.0", absence: "does not say which links gain files", isConstant: true },
   listsAccess: { since: "1.1.0", absence: "does not note who uses the secret", isConstant: true },
   expectsBackups: { since: "1.1.0", absence: "learns of a backup only when it runs", isConstant: true },
+
+  undoesForKeys: { since: "1.4.0", absence: "undoes a deploy only with the ring's secret", isConstant: true },
 } as const satisfies Record<string, Row>;
 
 /** The name of a row of {@linkcode abilities}. */

@@ -3,6 +3,7 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import { PlanConflictError, RingError } from "../../client/ring_error.ts";
+import { restoreCommandOf } from "../../files/history/site_deploys.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { standInsOf } from "../../protocol/wire/stand_ins.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -16,7 +17,18 @@ import type { CommandContext, Outcome } from "../context.ts";
 /** Ends a command about these files: prints how to undo it and their address, and adds both to the result. */
 export async function printLastLines(
   context: CommandContext,
-  { outcome, names, isGone = false, hasChanged = true, hasReplaced = true, deleted = [], known, question, isRefused }: {
+  {
+    outcome,
+    names,
+    isGone = false,
+    hasChanged = true,
+    hasReplaced = true,
+    deleted = [],
+    known,
+    question,
+    isRefused,
+    deploy,
+  }: {
     readonly outcome: Outcome;
     readonly names: readonly string[];
     /** Whether the files were deleted. Then the address of the site is printed instead of theirs. */
@@ -32,6 +44,8 @@ export async function printLastLines(
     readonly question?: ReadersQuestion;
     /** Whether the server has refused the change. Then no address is printed: it would look like a success. */
     readonly isRefused?: boolean;
+    /** Present if the command is a deploy. */
+    readonly deploy?: ChangedFiles["deploy"];
   },
 ): Promise<Outcome> {
   if (names.length === 0) return outcome;
@@ -51,7 +65,7 @@ export async function printLastLines(
     }
     return await context.ask(async (client) => {
       const status = await client.status();
-      return conclude(status, await showUndo(context, client, { status, names, deleted, isGone }));
+      return conclude(status, await showUndo(context, client, { status, names, deleted, isGone, deploy }));
     });
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
@@ -77,6 +91,8 @@ interface ChangedFiles {
   readonly deleted: readonly FileRecord[];
   /** Whether all files of these names are gone. */
   readonly isGone?: boolean;
+  /** The folder of a deploy, and whether visitors can read it. */
+  readonly deploy?: { readonly folder: string; readonly isSite: boolean } | undefined;
 }
 
 /** Whether the ring keeps older versions of these files, if there is space for them. */
@@ -98,19 +114,23 @@ async function showUndo(context: CommandContext, client: RingClient, change: Cha
   }
   showKept(context, change);
   const { secret } = await context.connectOptions();
-  if (secret?.user !== undefined) {
+  const { deploy, status } = change;
+  if (secret?.user !== undefined && !(deploy && status.undoesForKeys)) {
     context.print(`to take this back, with the ring's secret: ring undo ${commandId}`);
     return true;
   }
-  // A full server that lacks files cannot tell what is lost. Its stand-in, which would do the undo, has more space.
-  const lost = standInsOf(change.status).length > 0 ? [] : await findLost(client, commandId);
+  // A server that lacks files cannot tell what is lost. Its stand-in would do the undo.
+  const lost = standInsOf(status).length > 0 ? [] : await findLost(client, commandId);
   if (lost.length === 0) {
     context.print(`to take this back: ring undo ${commandId}`);
     return true;
   }
   const files = countText(lost.length, "file");
   context.warn(`There was no room for the older versions of ${files}${namesText(lost)}`);
-  context.print(`to take back the rest: ring undo ${commandId}`);
+  const command = deploy?.isSite
+    ? restoreCommandOf({ id: commandId, folder: deploy.folder })
+    : `ring undo ${commandId}`;
+  context.print(`to take back the rest: ${command}`);
   return false;
 }
 

@@ -178,6 +178,7 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
     hasChanged: hasReplaced || putNames.length > 0,
     hasReplaced,
     isRefused: uploads.isRefused,
+    deploy: { folder: prefix, isSite: sync.seen.isSite },
     deleted: plan.deleted,
     known: status,
     question: canRetry ? {} : { ...question, closing: found.places, opensNew },

@@ -52,12 +52,15 @@ export const undoCommand: Command<UndoOptions> = {
 All files that the command has uploaded or deleted return to their previous state. A file
 that was changed again since then stays as it is, and its name is printed. To revert an
 undo, or a change that a mirror has made, give its ID.
+
+The deploy of a site is undone whole, or not at all: undo later deploys first. A key can
+undo its own deploy by its ID.
 `,
   flags: [dryRunFlag, yesFlag],
   read: (given) => ({ id: readCommandId(given), yes: given.has("yes"), dryRun: given.has("dry-run") }),
   async run(context, options) {
     await context.useStandIn();
-    return await undo(context, options);
+    return await compareAndChange(context, () => undo(context, options));
   },
 };
 
@@ -162,13 +165,15 @@ async function undo(
   { id, dryRun, yes }: UndoOptions,
 ): Promise<Outcome> {
   const began = performance.now();
-  const { steps, command = id, undone, rival } = await context.askPast(async (client) => {
+  const { steps, command = id, undone, rival, site, status } = await context.askPast(async (client) => {
+    // Older than the plan, so that the ring notices a deploy in between.
+    const status = await client.status();
     using progress = new PlanProgress(context, client);
     const onPage = context.showsProgress ? (page: PlanAnswer) => progress.handlePage(page) : undefined;
     const plan = await readPlan(client, { undo: id, onPage }).catch(async (error) => {
       throw await withTimeOfId(client, { id, error, retry: (at) => `ring restore / ${at} --dry-run` });
     });
-    return { ...plan, undone: plan.undone ?? await findCommand(client, plan.command ?? id) };
+    return { ...plan, status, undone: plan.undone ?? await findCommand(client, plan.command ?? id) };
   });
   if (undone !== undefined) {
     // Servers of older releases may choose a change that a mirror has made.
@@ -188,7 +193,8 @@ async function undo(
   context.beginCommand(`undo ${command}`);
   // A smaller plan is quick, even if the connection was slow.
   using _ = steps.length > pageRecordsMax ? showUndoEstimate(context, planMs) : undefined;
-  return await carryOut(context, { steps, json, moved: undone?.moved, yes });
+  const whole = site !== undefined && { mode: "whole", status, deploy: deployOf(status, [site || "/"]) } as const;
+  return await carryOut(context, { steps, json, moved: undone?.moved, yes, ...whole });
 }
 
 /**

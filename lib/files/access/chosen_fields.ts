@@ -4,7 +4,7 @@
  * choice for each new one. Guests get even fewer (`guest_view.ts`).
  */
 import { movedFrom, movedTo } from "../../protocol/records/move.ts";
-import type { DeletedAnswer, DeletedFile, LogAnswer, StatusAnswer } from "../../protocol/requests.ts";
+import type { DeletedAnswer, DeletedFile, LogAnswer, PlanAnswer, StatusAnswer } from "../../protocol/requests.ts";
 import type { RingEvent } from "../../status/traffic/activity.ts";
 import { commandKindOf, conflictText, hasWonConflict } from "../../protocol/records/command_kind.ts";
 import { factOf, type Facts, factsOf, withFacts } from "../../protocol/records/facts.ts";
@@ -38,6 +38,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   keepsSite: true,
   judges: true,
   namesGains: true,
+  undoesForKeys: true,
   bin: true,
   hidesTotals: true,
   namesObjects: true,
@@ -57,6 +58,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   mirrors: true,
   deployed: true,
   lacksSite: true,
+  lacksVersions: true,
   isPartial: true,
   pastBytes: true,
   mirrorDigest: true,
@@ -140,6 +142,15 @@ export function chooseEvent(event: RingEvent): RingEvent {
 /** The log for a key: without computers and logins. */
 export function chooseLog(answer: LogAnswer): LogAnswer {
   return { ...answer, commands: answer.commands.map(({ computer: _computer, login: _login, ...command }) => command) };
+}
+
+/** The plan of an undo for a key. Each version keeps the fact that the key has to send back. */
+export function choosePlan(plan: PlanAnswer, key: Key): PlanAnswer {
+  const choose = (to: FileRecord) => ({
+    ...to,
+    more: withFacts(chooseRecord(to, key).more, { restores: factOf(to, "restores") }),
+  });
+  return { ...plan, steps: plan.steps.map((step) => step.to === undefined ? step : { ...step, to: choose(step.to) }) };
 }
 
 /** A record for a key. One that reads all files gets all of it but the computer and the login. */

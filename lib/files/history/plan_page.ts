@@ -25,7 +25,7 @@ export class PlanPage {
     this.#bytes += 3 * JSON.stringify(step).length;
   }
 
-  answer(rest: Pick<PlanAnswer, "command" | "undone" | "next"> = {}): PlanAnswer {
+  answer(rest: Pick<PlanAnswer, "command" | "undone" | "next" | "site"> = {}): PlanAnswer {
     return { type: "PLAN", status: 200, steps: this.#steps, ...rest };
   }
 }

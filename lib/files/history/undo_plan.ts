@@ -1,16 +1,21 @@
 /** The plan of an undo: finds the command that the user means, and the step that takes back each of its writes. */
+import { optional } from "../../protocol/field.ts";
 import { isMade } from "../../protocol/internal_files/marker.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { commandTime } from "../../protocol/records/command_id.ts";
 import { commandKindOf, isTyped, undoneBy } from "../../protocol/records/command_kind.ts";
+import { namesText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText, originOf } from "../../protocol/records/origin.ts";
-import type { HistoryRequest, PlanAnswer } from "../../protocol/requests.ts";
-import { type FileRecord, newerOf, pageRecordsMax } from "../../ring/file_record.ts";
+import type { HistoryRequest, PlanAnswer, PlannedStep } from "../../protocol/requests.ts";
+import { type FileRecord, newerOf, pageRecordsMax, purgedFolder } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { utcText } from "../../ring/utc_text.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { ScanOptions } from "../../storage/store.ts";
 import { formatLogCursor } from "../../storage/versions/version_rules.ts";
+import type { Key } from "../access/key.ts";
+import { assertMayUndo } from "../access/key_undo.ts";
+import { isPurgedSince } from "../version_requests.ts";
 import { CommandList } from "./command_list.ts";
 import { type CommandLog, type DatedCommand, type FoundCommand, searchMs } from "./command_log.ts";
 import type { HistorySource, HistoryStore } from "./history.ts";
@@ -18,6 +23,7 @@ import { type Client, isSameClient, lastCommandFileOf, lastCommandText } from ".
 import { haveSameContent, undoStep } from "./past_steps.ts";
 import { answerPlan, refused } from "./plan_answer.ts";
 import { PlanPage } from "./plan_page.ts";
+import { restoreCommandOf, type SiteDeploy, SiteDeploys } from "./site_deploys.ts";
 import { crossingError, findSiteMoment } from "./site_moment.ts";
 
 /** How many files of a command are looked at for one page of a plan that has only lost ones. */
@@ -31,23 +37,39 @@ const skippedSavesMs = 600_000;
 
 export type UndoRequest = Omit<Extract<HistoryRequest, { type: "PLAN"; undo: string }>, "type">;
 
+/** The client of an undo: its `computer`, or its `key`. A key may undo only its own deploys (`key_undo.ts`). */
+export interface Undoer extends Pick<Client, "computer"> {
+  readonly key?: Key | undefined;
+}
+
+/** How to plan one page. */
+interface PageOptions extends Pick<Undoer, "key"> {
+  /** Whether the plan has only steps that are `lost`. */
+  readonly lost?: boolean | undefined;
+  readonly isFirst?: boolean;
+}
+
 /** Plans the undos of one store. */
 export class UndoPlanner {
   readonly #source: HistorySource;
   readonly #log: CommandLog;
+  readonly #deploys: SiteDeploys;
 
   constructor(source: HistorySource, log: CommandLog) {
     this.#source = source;
     this.#log = log;
+    this.#deploys = new SiteDeploys(source, log);
   }
 
   /**
    * The steps that undo a command. Without an ID, it is the last command of the `computer`, or else from this IP
    * address, that has changed something and is not undone yet. So repeated undos go further back.
+   *
+   * @throws {ResourceError} 403 if the command is no deploy of the `key`.
    */
-  async plan(request: UndoRequest & Pick<Client, "computer">, client: string): Promise<PlanAnswer> {
-    const { undo, after, lost } = request;
-    if (after !== "") return await this.#planOf({ id: undo, before: after }, { lost });
+  async plan(request: UndoRequest & Undoer, client: string): Promise<PlanAnswer> {
+    const { undo, after, lost, key } = request;
+    if (after !== "") return await this.#planOf({ id: undo, before: after }, { lost, key, isFirst: false });
     if (this.#source.history.isNoneLost(request)) return new PlanPage().answer({ command: undo });
     const lack = await this.#source.history.findLack();
     if (lack !== undefined) return refused(409, lack);
@@ -55,16 +77,12 @@ export class UndoPlanner {
     const found = await this.#log.findByStart(undo);
     const [only, second] = found;
     if (only === undefined) return refused(404, `There is no command ${undo}`);
-    if (second === undefined) return await this.#planOf(only, { lost });
+    if (second === undefined) return await this.#planOf(only, { lost, key });
     const ids = found.slice(0, 5).map(({ id }) => id).join(", ");
     return refused(409, `Several commands begin with ${undo}: ${ids}`);
   }
 
-  /** With `lost`, the plan has only steps that are `lost`. */
-  async #planOf(
-    command: FoundCommand,
-    { lost = false }: { readonly lost?: boolean | undefined } = {},
-  ): Promise<PlanAnswer> {
+  async #planOf(command: FoundCommand, { lost = false, key, isFirst = true }: PageOptions = {}): Promise<PlanAnswer> {
     const plan = new PlanPage();
     const { id } = command;
     await this.#source.history.whenReady();
@@ -73,9 +91,19 @@ export class UndoPlanner {
       return refused(410, cutText(id, cutAt));
     }
     const writes = new CommandList(1);
-    const answer = (next?: string) => {
+    let deploy: SiteDeploy | undefined;
+    const answer = async (next?: string) => {
       const [undone] = writes.list;
-      return answerPlan(this.#source, plan, { command: id, ...(undone && { undone }), ...(next && { next }) });
+      const rest = {
+        command: id,
+        ...(undone && { undone }),
+        ...(next && { next }),
+        ...optional("site", deploy?.folder),
+      };
+      const page = await answerPlan(this.#source, plan, rest);
+      if (deploy === undefined) return page;
+      const later = isFirst && page.steps.length > 0 ? await this.#deploys.findLater(deploy) : undefined;
+      return later ? refused(409, laterDeployText(deploy, { later, key })) : this.#keepWhole(page, deploy);
     };
     let count = 0;
     const moment = lost ? undefined : findSiteMoment(this.#source.files);
@@ -83,6 +111,10 @@ export class UndoPlanner {
       const past = this.#pastOf(records);
       for (const record of records) {
         const { name, stamp } = record;
+        if (key !== undefined) assertMayUndo(key, record);
+        if (!lost && writes.list.length === 0) {
+          deploy = await this.#deploys.find({ ...command, ...originOf(record), stamp });
+        }
         const crossing = moment && stamp <= moment.stamp &&
           crossingError(moment, { name, records: past.get(name) ?? [] });
         if (crossing) return refused(409, crossing);
@@ -96,6 +128,19 @@ export class UndoPlanner {
       }
     }
     return await answer();
+  }
+
+  /** Refuses a plan that would revert only a part of a deploy, unless the user has changed or purged the rest. */
+  #keepWhole(page: PlanAnswer, deploy: SiteDeploy): PlanAnswer {
+    const isPurged = (name: string) =>
+      isPurgedSince(page.undone?.from ?? 0, this.#source.read((store) => store.look(purgedFolder + name)));
+    const lost = page.steps.filter(({ item, lost }) => lost && !isPurged(item)).map(({ item }) => item);
+    if (lost.length > 0) return refused(410, lostVersionsText(deploy, lost));
+    // A purged file stays away, like one whose name others have taken. The other files need not wait for them.
+    const steps = page.steps.map(({ item, replaces, ...step }): PlannedStep =>
+      step.lost || (step.to && step.sha256) ? { item, replaces, changed: true } : { item, replaces, ...step }
+    );
+    return { ...page, steps };
   }
 
   /**
@@ -228,4 +273,21 @@ function howToTakeBack(what: string): string | undefined {
 function cutText(id: string, cutAt: number): string {
   return `The log is full, and has only the writes of ${id} since ${utcText(cutAt)}: ` +
     "bring back the files of an earlier time with `ring restore`";
+}
+
+function laterDeployText(
+  deploy: SiteDeploy,
+  { later, key }: { readonly later: DatedCommand } & Pick<Undoer, "key">,
+): string {
+  const by = (key === undefined ? later.computer : undefined) ?? later.by;
+  return `The later deploy ${later.id} (${by === undefined ? "" : `by ${by}, `}${
+    utcText(later.time)
+  }) has changed the ` +
+    `site, and the undo would mix the two. First run \`ring undo ${later.id}\`, or revert all that has changed in the ` +
+    `folder since then: ${restoreCommandOf(deploy)}`;
+}
+
+function lostVersionsText(deploy: SiteDeploy, names: readonly string[]): string {
+  return `This server has no older version of some files${namesText(names)}. The undo would mix two deploys. ` +
+    `Deploy the older build again, or revert the rest of the folder: ${restoreCommandOf(deploy)}`;
 }

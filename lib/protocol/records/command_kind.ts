@@ -49,6 +49,12 @@ export function undoneBy(origin: { readonly what?: string | undefined }): string
   return kind.type === "undo" ? kind.id : undefined;
 }
 
+/** The folder that a command has restored to an earlier time: empty for all files. `undefined` for other commands. */
+export function restoredFolderOf({ what = "" }: { readonly what?: string | undefined }): string | undefined {
+  const [, folder] = /^restore (.*\/) as of /s.exec(what) ?? [];
+  return folder === "/" ? "" : folder;
+}
+
 /** Whether a command brings files back: an undo, or a restore from versions, the trash or a backup. */
 export function bringsBack(origin: { readonly what?: string | undefined }): boolean {
   return ["undo", "restore", "restoreBackup"].includes(commandKindOf(origin).type);

@@ -149,6 +149,11 @@ export function quotePath(path: string): string {
   return printable(JSON.stringify(path));
 }
 
+/** A folder as a word for a shell, in a command that a server advises. */
+export function quoteFolder(folder: string): string {
+  return /^\w[\w./-]*$/.test(folder) ? folder : `'${printable(folder).replaceAll("'", `'\\''`)}'`;
+}
+
 /** Makes untrusted text safe for a terminal: replaces everything unprintable by escapes. */
 export function printable(text: string): string {
   return text.replace(unprintable, (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`);

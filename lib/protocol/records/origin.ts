@@ -69,8 +69,12 @@ export function putByOf(record: Pick<FileRecord, "more" | "deleted"> | undefined
  */
 export function deployDepthOf(record: Pick<FileRecord, "more" | "deleted">): number | undefined {
   if (putByOf(record) !== "sync") return undefined;
-  const { deployDepth, what = "" } = factsOf(record);
-  if (deployDepth !== undefined) return deployDepth;
+  const facts = factsOf(record);
+  return facts.deployDepth ?? deployDepthIn(facts);
+}
+
+/** The depth of the folder that the text of a `ring sync` names; `undefined` for other texts. */
+export function deployDepthIn({ what = "" }: Pick<Origin, "what">): number | undefined {
   if (!what.startsWith("sync ") || what.endsWith("…")) return undefined;
   const [, ...folder] = what.split(" --to ");
   return foldersOf(folder.join("")).length;

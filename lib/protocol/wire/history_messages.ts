@@ -192,6 +192,8 @@ export const historyAnswers = {
      * In an undo without an ID: another command that the user may mean. One of the two is a program's on that machine.
      */
     rival: readCommandId,
+    /** Present if the command has deployed a site: its folder. The client has to carry out all steps as one deploy. */
+    site: textUpTo(nameBytesMax),
     error: readError,
   }),
   /** The `versions` are in the order in which they were replaced. */

@@ -153,6 +153,8 @@ const statusOptions = {
   judges: readTrue,
   /** Its verdicts have `gains`. */
   namesGains: readTrue,
+  /** A key may undo its own deploy. */
+  undoesForKeys: readTrue,
   /** The server knows DELETED and EMPTY, and the marks that EMPTY writes. */
   bin: readTrue,
   /** `files` and `bytes` are 0, because they would include files that the client may not read. */
@@ -196,6 +198,8 @@ const statusOptions = {
   deployed: emptyOr(readStamp),
   /** The server was left alone without a list of the site. A deploy ends that. */
   lacksSite: readTrue,
+  /** The server is still getting older versions from the others. */
+  lacksVersions: readTrue,
   /** The server's lists lack files that only servers which are gone have, and that is not dismissed. */
   isPartial: readTrue,
   /** The folders whose files are in buckets. Absent if the server is of an older release, which cannot mount any. */
