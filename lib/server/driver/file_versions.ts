@@ -70,6 +70,12 @@ export class FileVersions {
     return version < this.#first || version < (this.#changed.get(name)?.version ?? 0);
   }
 
+  /** The files that may have changed since this version; `undefined` if any may have. */
+  changedSince(version: number): readonly string[] | undefined {
+    if (version < this.#first) return undefined;
+    return [...this.#changed.values().filter((change) => version < change.version).map(({ name }) => name)];
+  }
+
   /** Whether there is a file of this name; `false` if that is not known. */
   isKnownFile(name: string): boolean {
     return this.#changed.get(name)?.isFile === true;
