@@ -51,6 +51,8 @@ export interface Result {
   readonly silentLeaves?: readonly string[];
   /** The private files that a stranger has read in a new ring. */
   readonly opened?: readonly string[];
+  /** The sites and previews that nobody has built, and the undos and previews that are refused without need. */
+  readonly unbuilt?: readonly string[];
   /** The transfers over a thin line that have failed, waited too long, or sent too much. */
   readonly failedTransfers?: readonly string[];
   /** The commands that have not named a server which lacks their revocation, or have named one without need. */

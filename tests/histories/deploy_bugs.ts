@@ -4,6 +4,55 @@ import type { PlantedBug } from "./planted_bugs.ts";
 /** These bugs. */
 export const deployBugs: readonly PlantedBug[] = [
   {
+    name: "a deploy goes live without a file that it cannot read",
+    rule: "built",
+    file: "lib/sync/folder/local_files.ts",
+    find: "if (isUnreadable(found, cause))",
+    replace: "if (false)",
+  },
+  {
+    name: "a deploy skips a _headers that is a broken link",
+    rule: "built",
+    file: "lib/sync/folder/local_files.ts",
+    find: "if (isSymlink && hasRules(name))",
+    replace: "if (false)",
+  },
+  {
+    name: "an undo mixes a deploy with a later one",
+    rule: "built",
+    file: "lib/files/history/site_deploys.ts",
+    find: "if (await this.#hasChanged(command, deploy)) return command;",
+    replace: "",
+  },
+  {
+    name: "a deploy that is undone still blocks the undo of an earlier one",
+    rule: "built",
+    file: "lib/files/history/site_deploys.ts",
+    find: "if (undo !== undefined) standing.delete(undo);",
+    replace: "",
+  },
+  {
+    name: "a key undoes the owner's deploy",
+    rule: "built",
+    file: "lib/files/access/key_undo.ts",
+    find: "origin.by === key.name && ",
+    replace: "",
+  },
+  {
+    name: "a preview shows the files of a later deploy in silence",
+    rule: "built",
+    file: "lib/server/backend/changes/preview_drift.ts",
+    find: 'return isOfSite(then) ? "changed" : undefined;',
+    replace: "return undefined;",
+  },
+  {
+    name: "a preview shows a page that a later deploy has added",
+    rule: "built",
+    file: "lib/server/backend/changes/preview_drift.ts",
+    find: 'return isOfSite(current) ? "added" : undefined;',
+    replace: "return undefined;",
+  },
+  {
     name: "a deploy empties a private folder",
     rule: "deploy",
     file: "lib/protocol/internal_files/marker.ts",

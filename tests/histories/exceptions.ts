@@ -71,6 +71,7 @@ const aboutRefusals = {
   sitePassword: "It refuses while only a password of the site protects files in another public folder.",
   keptPassword: "The servers refuse a write that would make a password-protected file public.",
   beforePublic: "No undo or restore publishes a version from before `ring public`.",
+  laterDeploy: "If a later deploy has changed any file of that folder, the undo changes nothing",
   lostPast: "A deleted file stays for 30 days, unless you purge it, or new files need its disk space.",
   beforeSite:
     "`ring undo` and `ring restore --at` do not revert the move, and a whole backup from before it can be restored only into a ring without a site folder.",

@@ -54,6 +54,7 @@ import {
 } from "./script.ts";
 import { Ring, type Server } from "./servers.ts";
 import { StatusModel } from "./status_model.ts";
+import { builtSites } from "./steps/built_sites.ts";
 import { deploysAndFaults } from "./steps/deploys_and_faults.ts";
 import { kinds } from "./steps/kinds.ts";
 import { mount } from "./steps/servers.ts";
@@ -100,12 +101,15 @@ export async function playSeed({ seed, steps, isQuick, hasMirrors, isLarge }: Se
   return history.played;
 }
 
-/** Plays the deploys and faults of a seed. */
+/** Plays the deploys of a seed: between faults, and then by two deployers. */
 export async function playDeploys({ seed }: Seeded): Promise<Played> {
   const setup = { servers: 1 };
   await using history = await History.start(setup);
   const dice = new Dice(new Random(`deploys ${seed}`), history.model, setup);
   await history.play({ id: 1, do: "deploysAndFaults", ...deploysAndFaults.choose(dice) }, "none");
+  if (history.holds) {
+    await history.play({ id: 2, do: "builtSites", ...builtSites.choose(dice) }, "none");
+  }
   return history.played;
 }
 

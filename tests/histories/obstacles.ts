@@ -5,7 +5,7 @@
 import type { Exception } from "./exceptions.ts";
 import { hasClosedSource } from "./folder_marks.ts";
 import { keptMs } from "./kept_contents.ts";
-import type { Write } from "./model.ts";
+import type { Model, Past, Write } from "./model.ts";
 import { foldersOf, isWithin, leafOf, mountedFolder, textOf } from "./names.ts";
 import { isWriterOf } from "./people.ts";
 import { littleRoomBytes } from "./script.ts";
@@ -61,6 +61,17 @@ export function findLostPast(
     endedAt >= time && !isPurged && !view.stored.some((one) => one.stamp === stamp && one.name === name)
   );
   return isDropped || Date.now() - time >= keptMs || versions.some(({ isPurged }) => isPurged) ? "lostPast" : undefined;
+}
+
+/** The exception that keeps an earlier step from being undone, if it is a deploy, or may have undone one. */
+export function findLaterDeploy(step: number, { steps }: Model): Exception | undefined {
+  const { do: kind, intent } = steps.get(step) ?? {};
+  const folder = kind === "undo" ? "" : intent?.deployed?.to;
+  if (folder === undefined) return undefined;
+  const hasDeployed = ({ do: kind, intent, before, after }: Past) =>
+    (intent.deployed !== undefined || kind === "undo" || kind === "restore") &&
+    [...before.keys(), ...after.keys()].some((name) => isWithin(name, folder) && before.get(name) !== after.get(name));
+  return steps.entries().some(([id, later]) => id > step && hasDeployed(later)) ? "laterDeploy" : undefined;
 }
 
 /** Whether there is a file or a folder of this name, with or without a slash at its end. */

@@ -89,6 +89,9 @@ export const rules = {
   /** A server that has the site answers visitors without a message to another one, whatever else it lacks. */
   visitors: ({ result }: Evidence) => result.unserved ?? [],
 
+  /** A site, or a preview that does not say otherwise, is one that somebody built. */
+  built: ({ result }: Evidence) => result.unbuilt ?? [],
+
   /** A list for a program is complete, or an error. It is an error only while files are out of reach. */
   wholeLists: ({ result }: Evidence) => result.partialLists ?? [],
 

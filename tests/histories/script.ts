@@ -67,7 +67,7 @@ export interface Seeded {
   readonly hasMirrors?: boolean;
   /** Whether its steps are troubles that last. Then the seed has another history. */
   readonly hasTroubles?: boolean;
-  /** Whether its only step is one of deploys and faults. */
+  /** Whether its only steps are those about deploys. */
   readonly hasDeploys?: boolean;
   /** Whether it has large files in any case. Otherwise a quarter of the seeds have them. */
   readonly isLarge?: boolean;

@@ -16,6 +16,7 @@ import { download, mirror, preview, privateMirror, publish, sync } from "./folde
 import { guestPut, promote, putHidden } from "./guests.ts";
 import { login, logout } from "./logins.ts";
 import { movedSite } from "./moved_site.ts";
+import { builtSites } from "./built_sites.ts";
 import { fullServers } from "./full_servers.ts";
 import { onlyCopies } from "./only_copies.ts";
 import { slowTransfers } from "./slow_transfers.ts";
@@ -114,6 +115,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     onlyCopies,
     slowTransfers,
     fullServers,
+    builtSites,
     changeDomains,
     stopInDownload,
     movedSite,

@@ -6,7 +6,7 @@ import { hasClosedSource } from "../folder_marks.ts";
 import { keptMs } from "../kept_contents.ts";
 import type { Files, Model, Past, Readers, Version, Write } from "../model.ts";
 import { encodePath, foldersOf, isFolder, isWithin, mountedFolder } from "../names.ts";
-import { findLostPast, findObstacle } from "../obstacles.ts";
+import { findLaterDeploy, findLostPast, findObstacle } from "../obstacles.ts";
 import { isBeforeLink } from "../people.ts";
 import { RingPrivacy } from "../ring_privacy.ts";
 import { Ring, type Server } from "../servers.ts";
@@ -99,7 +99,7 @@ export const undo: StepKind<Undo> = {
     return {
       writes,
       mustSucceed: isUnchanged && !findObstacle(writes, { scene, places: changed }) &&
-        !findLostPast(changed, { scene, time }),
+        !findLostPast(changed, { scene, time }) && !findLaterDeploy(step, model),
       ...(isExact ? { returnsTo: viewBefore } : { mayClose: closing ?? "nameStaysPrivate" }),
       run: () => isAtFull ? ring.withFullServer(sendToFull) : send(actor),
     };
