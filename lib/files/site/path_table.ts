@@ -51,9 +51,13 @@ export class PathTable<Rule> {
   readonly #patterns: Entry<Rule>[] = [];
   #plainCount = 0;
 
-  /** Adds a rule. Returns a sentence that says why it cannot be used, or `undefined`. */
-  add(path: string, rule: Rule): string | undefined {
-    const parsed = parsePath(path);
+  /**
+   * Adds a rule. Returns a sentence that says why it cannot be used, or `undefined`.
+   *
+   * @param options.withBelow Whether a path with `:name` or `*` also matches everything below its matches.
+   */
+  add(path: string, rule: Rule, { withBelow = false } = {}): string | undefined {
+    const parsed = parsePath(path, withBelow);
     const order = this.#plainCount + this.#patterns.length;
     if (parsed instanceof RegExp) {
       if (this.#patterns.length === patternsMax) {
@@ -90,7 +94,7 @@ export class PathTable<Rule> {
  * Returns a pattern for a path with `:name` or `*`, and the decoded text of any other path. Returns a problem if the
  * path cannot be used.
  */
-function parsePath(path: string): RegExp | string | { readonly problem: string } {
+function parsePath(path: string, withBelow: boolean): RegExp | string | { readonly problem: string } {
   const problem = problemOf(path);
   if (problem !== undefined) return { problem };
   let decoded: string;
@@ -117,6 +121,7 @@ function parsePath(path: string): RegExp | string | { readonly problem: string }
     names.add(name);
     source += part === "/*" ? "(?:/(?<splat>.*))?" : part === "*" ? "(?<splat>.*)" : `(?<${name}>[^/]+)`;
   }
+  if (withBelow) return new RegExp(`^${source}(?:/|$)`, "su");
   // `/*.js` is meant for files, not for a folder such as `/next.js/`.
   return new RegExp(`^${source}${/\*[^/]*$/.test(decoded) ? "" : "/?"}$`, "su");
 }

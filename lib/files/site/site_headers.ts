@@ -18,6 +18,9 @@
  *
  * If a line with passwords belongs to no path, nobody can know which files are protected. Servers refuse such a file
  * ({@linkcode headersProblem}). If the ring has one already, only the ring's secret gives access to its site.
+ *
+ * Servers also refuse passwords below a path with a final colon, such as `/members:`. But 1.2.0 has stored such files.
+ * Those passwords protect the path without the colon, and everything below it. The rule's other lines have no effect.
  */
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { parseUsers, type Protection, quotedName } from "../access/basic_auth.ts";
@@ -67,6 +70,8 @@ interface Rule {
   readonly path: string;
   /** With its comment, which may also be a part of a name. Passwords protect both paths. */
   readonly written: string;
+  /** Whether it was written with a final colon. Then `path` is the path that was meant. */
+  readonly hasColon: boolean;
   readonly placeholders: ReadonlySet<string>;
   /** Values by name; `undefined` for a field to remove. */
   readonly fields: Map<string, string | undefined>;
@@ -82,6 +87,8 @@ export class SiteHeaders {
   /** The rules with passwords, by `path` and by `written`. A single table would not have space for both. */
   readonly #protected = new PathTable<Rule>();
   readonly #protectedAsWritten = new PathTable<Rule>();
+  /** The rules with a final colon. They protect, but exempt nothing. */
+  readonly #withColon = new PathTable<Rule>();
   /** The last results of `find`, by path. */
   readonly #found = new BoundedMap<string, ReplyFields>(keptMax);
   /** The paths of the rules that ask for a password. */
@@ -101,6 +108,8 @@ export class SiteHeaders {
    * a `flaw`, it does not close a site that has the file already.
    */
   readonly stackedLine: number | undefined;
+  /** The first line with `Basic-Auth` below a path with a final colon. It does not close a site either. */
+  readonly belowColon: LineProblem | undefined;
 
   /** `text` comes from {@linkcode decodeRules}. */
   constructor(text: string) {
@@ -118,16 +127,16 @@ export class SiteHeaders {
       let reason: string | undefined;
       let isFlaw = false;
       if (/^(?:\/|https?:\/\/)/i.test(content)) {
-        const path = content.replace(/\s#.*/s, "").trimEnd();
-        rule = { line, path, written: content, placeholders: placeholdersIn(path), fields: new Map() };
-        reason = path.endsWith(":") ? strayColon : this.#table.add(path, rule);
-        if (reason === undefined) usable.push(rule);
-        lost = reason;
+        rule = ruleAt(line, content);
+        lost = (rule.hasColon ? this.#withColon : this.#table).add(rule.path, rule, { withBelow: rule.hasColon });
+        reason = rule.hasColon ? strayColon : lost;
+        if (lost === undefined) usable.push(rule);
         isFlaw = /\sbasic[\W_]?auth\s*:/i.test(content);
         if (isFlaw) reason = "write the passwords into the next line";
       } else if (/^(?:!\s*)?basic[-_ ]?auth\b/i.test(content)) {
         isFlaw = lost !== undefined;
         reason = lost ?? (rule && this.#addUsers(rule, content));
+        if (rule?.hasColon) this.belowColon ??= { line, reason: strayColon };
       } else {
         const uses = rule === undefined ? 0 : countPlaceholders(rule, content);
         const isTooMany = uses > 0 && (placeholders += uses) > placeholdersMax;
@@ -143,11 +152,11 @@ export class SiteHeaders {
     this.protectedPaths = usable.filter(({ users }) => users !== undefined).map(({ path }) => path);
     this.passwordRules = new Set(usable.flatMap(({ path, users }) => users ? `${path} ${users.toSorted()}` : []));
     this.problems = problems;
-    this.hasFields = usable.some(({ fields }) => fields.size > 0);
+    this.hasFields = usable.some(({ fields, hasColon }) => fields.size > 0 && !hasColon);
     this.flaw = flaws[0];
-    this.stackedLine = usable.find(({ line, path }, index) => {
+    this.stackedLine = usable.find(({ line, path, hasColon }, index) => {
       const next = usable[index + 1];
-      return next?.line === line + 1 && next.users !== undefined && this.protectionOf(path) === undefined;
+      return !hasColon && next?.line === line + 1 && next.users !== undefined && this.protectionOf(path) === undefined;
     })?.line;
   }
 
@@ -206,7 +215,8 @@ export class SiteHeaders {
 
   #rulesWithUsers(path: string): readonly Rule[] {
     return addressesOf(path).flatMap((path) =>
-      [...this.#protected.match(path), ...this.#protectedAsWritten.match(path)].map(({ rule }) => rule)
+      [this.#protected, this.#protectedAsWritten, this.#withColon].flatMap((table) => table.match(path))
+        .map(({ rule }) => rule).filter(({ hasColon, users }) => !hasColon || users !== undefined)
         .sort((one, other) => one.line - other.line)
     );
   }
@@ -214,7 +224,7 @@ export class SiteHeaders {
   /** Adds a line with passwords. If it cannot be used, nobody can read the path without the ring's secret. */
   #addUsers(rule: Rule, line: string): string | undefined {
     if (!("users" in rule)) {
-      this.#protected.add(rule.path, rule);
+      if (!rule.hasColon) this.#protected.add(rule.path, rule);
       if (rule.written !== rule.path) this.#protectedAsWritten.add(rule.written, rule);
     }
     if (line.startsWith("!")) return void (rule.users = undefined);
@@ -226,6 +236,17 @@ export class SiteHeaders {
     if (quotedName.test(value)) return quotedPair;
     return value.includes("\ufffd") ? lostLetters : undefined;
   }
+}
+
+/** The rule that begins at a line with a path. */
+function ruleAt(line: number, content: string): Rule {
+  const typed = content.replace(/\s#.*/s, "").trimEnd();
+  const rule = { line, placeholders: placeholdersIn(typed), fields: new Map() };
+  if (!typed.endsWith(":")) return { ...rule, path: typed, written: content, hasColon: false };
+  const meant = typed.slice(0, -1).trimEnd().replace(/\/$/, "");
+  // A file whose name ends with a colon keeps its password, too.
+  const written = `${typed.slice(0, -1)}%3A`;
+  return { ...rule, path: meant.includes("*") ? meant : `${meant}/*`, written, hasColon: true };
 }
 
 const noPath = "there is no path above it";
@@ -242,7 +263,7 @@ export function headersProblem(bytes: Uint8Array): string | undefined {
   if (bytes[0] === 0x1f && bytes[1] === 0x8b) {
     return "It is compressed, so the servers could not read its passwords: upload it as plain text";
   }
-  const { flaw, hasPasswords, stackedLine } = new SiteHeaders(decodeRules(bytes));
+  const { belowColon, flaw = belowColon, hasPasswords, stackedLine } = new SiteHeaders(decodeRules(bytes));
   if (flaw?.reason === notUtf8 || (hasPasswords && utf16Of(bytes) !== undefined)) {
     return "It has passwords, but is not in UTF-8, so they would protect nothing: save it as UTF-8";
   }

@@ -29,7 +29,7 @@ for (const path of unusable) {
     assertEquals([headers.find(path), redirects.find(path)?.location], [{ "X-A": "1" }, "/right"]);
     assertEquals([headers.flaw, headers.protectedPaths], [undefined, ["/a/*"]]);
     const withPassword = `${path}\n Basic-Auth: ada:pw`;
-    assertEquals(new SiteHeaders(withPassword).flaw?.line, 2);
+    assertEquals(new SiteHeaders(withPassword).flaw?.line, path.endsWith(":") ? undefined : 2);
     assertMatch(headersProblem(Buffer.from(withPassword)) ?? "", /line 2 would protect nothing/);
   });
 }
@@ -54,8 +54,41 @@ Deno.test("a colon that belongs to an address or a placeholder works", () => {
 });
 
 Deno.test("a colon after a single path is a mistake in _headers, and may mend a broken link in _redirects", () => {
-  assertEquals(new SiteHeaders("/board.html:\n Basic-Auth: ada:pw").flaw?.line, 2);
+  for (const line of ["Basic-Auth: ada:pw", "! Basic-Auth"]) {
+    assertMatch(headersProblem(Buffer.from(`/board.html:\n ${line}`)) ?? "", /line 2 .* remove the colon/);
+  }
   assertEquals(new Redirects("/docs: /docs").find("/docs:")?.location, "/docs");
+});
+
+Deno.test("a stored password below a final colon protects that path and all below it, and nothing else", () => {
+  const members = ["/members", "/members.html", "/members/", "/members/a/b.pdf"];
+  const cases = {
+    "/members:": [...members, "/members:"],
+    "/members: # note": [...members, "/members:"],
+    "/members :": members,
+    "/members/:": members,
+    "/members/*:": members,
+    "/board.html:": ["/board.html", "/board.html.gz"],
+    "/*.pdf:": ["/members/a/b.pdf"],
+    "/:lang/members:": ["/en/members/a"],
+    "/*/members:": ["/en/members/a"],
+  };
+  const all = [...new Set(Object.values(cases).flat()), "/", "/index.html", "/membership", "/en/members2/a"];
+  const protectedBy = (text: string) => all.filter((path) => new SiteHeaders(text).protectionOf(path)?.users.length);
+  for (const [path, expected] of Object.entries({ ...cases, "/:": all, "/*:": all })) {
+    const text = `${path}\n Basic-Auth: ada:pw`;
+    assertEquals([new SiteHeaders(text).flaw, protectedBy(text)], [undefined, expected], path);
+  }
+});
+
+Deno.test("a rule with a final colon opens nothing, and hides no other flaw", () => {
+  const members = "/members/*\n Basic-Auth: ada:pw\n";
+  const exempting = new SiteHeaders(`${members}/members/join:\n ! Basic-Auth`);
+  assertEquals(exempting.protectionOf("/members/join/a")?.path, "/members/*");
+  assertEquals(exempting.exceptionFor("/members/join/a"), undefined);
+  assertEquals(new SiteHeaders(`${members}/:\n Basic-Auth: eve:pw`).protectionOf("/members/a")?.path, "/members/*");
+  assertEquals(new SiteHeaders("/a:\n Basic-Auth: ada:pw\nb/*\n Basic-Auth: ada:pw").flaw?.line, 4);
+  assertEquals(new SiteHeaders("/a?b:\n Basic-Auth: ada:pw").flaw?.line, 2);
 });
 
 Deno.test("a login in quotes is named, and the others of its line work", () => {
