@@ -29,6 +29,7 @@ export const domainsMax = 128;
 export const problemKinds = [
   "lost",
   "unserved",
+  "headers",
   "gone",
   "left",
   "closed",

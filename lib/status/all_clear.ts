@@ -41,6 +41,7 @@ const ofServer: Readonly<Record<string, (server: Holding, key: string) => string
 
 /** The same for the problems of the whole ring. */
 const ofRing: Readonly<Record<string, string>> = {
+  headers: "No mistake in _headers locks visitors out any more",
   partial: "The lists of the ring are complete again",
   copies: "Enough servers are live again",
   certificate: "No certificate is missing or overdue any more",

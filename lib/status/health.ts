@@ -33,7 +33,9 @@ import {
   findClosedPort,
   findDueProblems,
   findFailingMounts,
+  findFlawedHeaders,
   findUnreachedPort,
+  type FlawedFile,
   withSiteDown,
 } from "./site_problems.ts";
 import { formatDuration } from "./units.ts";
@@ -70,6 +72,8 @@ export interface HealthFacts extends Pick<MirrorList, "mirrors" | "backups">, Ci
   readonly areDifferent?: boolean;
   /** Whether the ring has files for visitors. */
   readonly hasSite?: boolean;
+  /** The files `_headers` that lock visitors out, the worst first. */
+  readonly flawedHeaders?: readonly FlawedFile[];
   /** The result of a moment ago. It has the beginning of the problems that no server keeps a date for. */
   readonly earlier?: Health | undefined;
 }
@@ -87,6 +91,7 @@ export function healthOf(facts: HealthFacts): Health {
     ...answered.flatMap((server) => [...findLacks(server, servers), ...findReportedProblems(server, facts)]),
     ...answered.flatMap((server) => [...findClosedPort(server, facts), ...findDueProblems(server)]),
     ...answered.flatMap(findFailingMounts),
+    ...findFlawedHeaders(facts),
     ...findDifference(facts),
     ...findUnwatched(servers),
     ...findFolderProblems(listed, facts),

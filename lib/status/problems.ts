@@ -8,6 +8,7 @@ import { formatMoment } from "./units.ts";
 const urgentKinds: readonly string[] = [
   "lost",
   "unserved",
+  "headers",
   "gone",
   "left",
   "closed",

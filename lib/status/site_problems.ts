@@ -1,8 +1,11 @@
-/** The problems that visitors notice: files that a server cannot send, a closed site port, and a site at which no server answers. */
+/**
+ * The problems that visitors notice: files that a server cannot send, a `_headers` that locks them out, a closed site
+ * port, and a site at which no server answers.
+ */
 import type { Holding, ListedMember, SiteLook } from "../protocol/requests.ts";
 import { localAddressOf } from "../ring/address.ts";
 import { countText } from "../runtime/counts.ts";
-import { type Found, idOf } from "./found_problem.ts";
+import { type Found, hashOf, idOf } from "./found_problem.ts";
 import type { HealthFacts, SeenServer } from "./health.ts";
 import { nameOf } from "./problem_words.ts";
 
@@ -62,6 +65,37 @@ export function findDueProblems(about: SeenServer): Found[] {
     });
   }
   return found;
+}
+
+/** A stored `_headers` with a mistake that locks visitors out. */
+export interface FlawedFile {
+  readonly name: string;
+  /** When it was written, in milliseconds since 1970. */
+  readonly since: number;
+  /** The mistake, as the end of a sentence, without names or passwords. */
+  readonly reason: string;
+  /** Whether it closes the whole folder of the file, or only the path of one rule. */
+  readonly closesAll: boolean;
+}
+
+/** The problem of such files. It can be dismissed if only rules lack logins: the owner may have meant that. */
+export function findFlawedHeaders({ flawedHeaders: files = [] }: HealthFacts): Found[] {
+  const [first] = files;
+  if (first === undefined) return [];
+  return [{
+    kind: "headers",
+    about: "site",
+    since: first.since,
+    names: files.map(({ name }) => name),
+    ...(!first.closesAll && { mark: hashOf(files.map(({ name, reason }) => [name, reason])) }),
+    title: "A mistake in _headers locks visitors out",
+    risk: `No password opens ${first.closesAll ? "the folder of that file" : "the path of one rule"}. ` +
+      `The mistake${files.length > 1 ? " in the first file" : ""}: ${first.reason}.`,
+    steps: [
+      "Correct the file, and keep its passwords",
+      "Deploy the site again with `ring sync site/`, or upload only that file: `ring put _headers --to FOLDER/`",
+    ],
+  }];
 }
 
 /** The evidence for the all-clear of a closed port. */

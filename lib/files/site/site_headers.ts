@@ -110,6 +110,8 @@ export class SiteHeaders {
   readonly stackedLine: number | undefined;
   /** The first line with `Basic-Auth` below a path with a final colon. It does not close a site either. */
   readonly belowColon: LineProblem | undefined;
+  /** The line of the first path that asks for a password, but has no login that works. */
+  readonly lockedLine: number | undefined;
 
   /** `text` comes from {@linkcode decodeRules}. */
   constructor(text: string) {
@@ -154,6 +156,7 @@ export class SiteHeaders {
     this.problems = problems;
     this.hasFields = usable.some(({ fields, hasColon }) => fields.size > 0 && !hasColon);
     this.flaw = flaws[0];
+    this.lockedLine = usable.find(({ users }) => users?.length === 0)?.line;
     this.stackedLine = usable.find(({ line, path, hasColon }, index) => {
       const next = usable[index + 1];
       return !hasColon && next?.line === line + 1 && next.users !== undefined && this.protectionOf(path) === undefined;
