@@ -17,17 +17,14 @@ export interface Protection {
   readonly setsCaching: boolean;
 }
 
-/** A name that begins with a quote, as in `"ada:secret"`. Its user would never type the quotes. */
-export const quotedName = /(?:^|\s)["'“„‘]/;
-
 /**
  * Reads pairs such as `ada:secret grace:hopper`; `undefined` if one is not valid, as it may be the end of a password
- * with a space. Leaves out a pair in quotes, and one that was not in UTF-8: some of its letters are lost.
+ * with a space. Leaves out a pair that was not in UTF-8: some of its letters are lost.
  */
 export function parseUsers(text: string): readonly string[] | undefined {
   const pairs = text.trim().split(/\s+/);
   const areValid = pairs.every((pair) => /^[^:\p{C}]+:\P{C}+$/u.test(pair));
-  return areValid ? pairs.filter((pair) => !pair.includes("\ufffd") && !quotedName.test(pair)).map(hashOf) : undefined;
+  return areValid ? pairs.filter((pair) => !pair.includes("\ufffd")).map(hashOf) : undefined;
 }
 
 /** Whether an `Authorization` field has one of the pairs; compares in constant time. */

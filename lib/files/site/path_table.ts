@@ -169,6 +169,8 @@ export interface LineProblem {
   readonly reason: string;
   /** Present if the rest of the line counts. */
   readonly isPartial?: true;
+  /** Present if the whole line counts, but probably not as it was meant. */
+  readonly isUsed?: true;
 }
 
 /** How many lines one sentence names, and how many sentences a file gets. */
@@ -179,11 +181,10 @@ export function describeIgnored(path: string, problems: readonly LineProblem[]):
   const groups = [...Map.groupBy(problems, ({ reason }) => reason)];
   const rest = groups.splice(sentencesMax).flatMap(([, alike]) => alike);
   if (rest.length > 0) groups.push(["they have other mistakes", rest]);
-  return groups.map(([reason, alike]) =>
-    `The servers will ignore ${alike[0]?.isPartial ? "a part of " : ""}${linesText(alike)} of ${
-      quotePath(path)
-    }: ${reason}`
-  );
+  return groups.map(([reason, alike]) => {
+    const start = alike[0]?.isUsed ? "Check" : `The servers will ignore${alike[0]?.isPartial ? " a part of" : ""}`;
+    return `${start} ${linesText(alike)} of ${quotePath(path)}: ${reason}`;
+  });
 }
 
 /** For example `line 3`, or `lines 1, 2, 3, 5, 8 and 79 more`. */

@@ -23,7 +23,7 @@
  * Those passwords protect the path without the colon, and everything below it. The rule's other lines have no effect.
  */
 import { BoundedMap } from "../../runtime/bounded_map.ts";
-import { parseUsers, type Protection, quotedName } from "../access/basic_auth.ts";
+import { parseUsers, type Protection } from "../access/basic_auth.ts";
 import type { ReplyFields } from "../problem.ts";
 import {
   decodeRules,
@@ -148,7 +148,12 @@ export class SiteHeaders {
         if (!/^(?:[\w-]+\s*:|!\s*[\w-]+$)/.test(content)) lost ??= `line ${line} is no path`;
       }
       if (reason === undefined) continue;
-      problems.push({ line, reason, ...([lostLetters, quotedPair].includes(reason) && { isPartial: true }) });
+      problems.push({
+        line,
+        reason,
+        ...(reason === lostLetters && { isPartial: true }),
+        ...(reason === quotedPair && { isUsed: true }),
+      });
       if (isFlaw) flaws.push({ line, reason });
     }
     this.protectedPaths = usable.filter(({ users }) => users !== undefined).map(({ path }) => path);
@@ -236,8 +241,8 @@ export class SiteHeaders {
     rule.users ??= [];
     if (users === undefined) return wrongPair;
     for (const user of users) rule.users.push(user);
-    if (quotedName.test(value)) return quotedPair;
-    return value.includes("\ufffd") ? lostLetters : undefined;
+    if (value.includes("\ufffd")) return lostLetters;
+    return quotedName.test(value) ? quotedPair : undefined;
   }
 }
 
@@ -282,7 +287,10 @@ export function headersProblem(bytes: Uint8Array): string | undefined {
 const wrongPair = "write names with their passwords, without spaces: " +
   "Basic-Auth: ada:secret grace:hopper. Until then, only clients with the ring's secret can read this path";
 
-const quotedPair = "a login in quotes does not work; write Basic-Auth: ada:secret";
+/** A name that begins with a quote, as in `"ada:secret"`. */
+const quotedName = /(?:^|\s)["'“„‘]/;
+
+const quotedPair = "visitors have to type the quotes, too; write Basic-Auth: ada:secret";
 
 const lostLetters = "only its logins in ASCII work, until you save the file as UTF-8";
 

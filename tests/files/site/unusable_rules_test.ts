@@ -91,10 +91,11 @@ Deno.test("a rule with a final colon opens nothing, and hides no other flaw", ()
   assertEquals(new SiteHeaders("/a?b:\n Basic-Auth: ada:pw").flaw?.line, 2);
 });
 
-Deno.test("a login in quotes is named, and the others of its line work", () => {
+Deno.test("a login in quotes is named, and works only with its quotes", () => {
   const headers = new SiteHeaders(`/*\n Basic-Auth: "ada:pw" o'neil:"pw"`);
-  assertMatch(describeIgnored("_headers", headers.problems).join(), /a part of line 2 of "_headers": .* quotes/);
-  assertEquals(hasUser(headers.protectionOf("/a") ?? { users: [] }, `Basic ${btoa(`o'neil:"pw"`)}`), true);
+  assertMatch(describeIgnored("_headers", headers.problems).join(), /^Check line 2 of "_headers": .* quotes/);
+  const works = (login: string) => hasUser(headers.protectionOf("/a") ?? { users: [] }, `Basic ${btoa(login)}`);
+  assertEquals([`o'neil:"pw"`, '"ada:pw"', "ada:pw"].map(works), [true, true, false]);
 });
 
 Deno.test("placeholders cannot make a reply of any size", () => {
