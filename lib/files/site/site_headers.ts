@@ -207,6 +207,12 @@ export class SiteHeaders {
     return { path: rule.path, users: rule.users, setsCaching };
   }
 
+  /** The paths of all rules whose passwords match a decoded path, also if another rule decides; none if it is public. */
+  matchingPaths(path: string): readonly string[] {
+    if (this.protectionOf(path) === undefined) return [];
+    return this.#rulesWithUsers(path).flatMap((rule) => rule.users === undefined ? [] : rule.path);
+  }
+
   /** The innermost rule that says `! Basic-Auth` for a decoded path, as a protection without users. */
   exceptionFor(path: string): Protection | undefined {
     const rules = this.#rulesWithUsers(path).filter(({ users }) => users === undefined);

@@ -93,8 +93,9 @@ async function findGaps(remote: Remote, { headers, folder, files, gone }: Upload
   const ruleOf = (name: string) => headers.protectionOf(`/${name.slice(folder.length)}`)?.path;
   // `/*` also matches the `_headers` itself.
   const isContent = (name: string) => !/(?:^|\/)_(?:headers|redirects)[^/]*$/.test(name) || ruleOf(name) !== "/*";
+  const rulesOf = (name: string) => headers.matchingPaths(`/${name.slice(folder.length)}`);
   const findUnused = () =>
-    new Set(headers.protectedPaths).difference(new Set(names.values().filter(isContent).map(ruleOf)));
+    new Set(headers.protectedPaths).difference(new Set(names.values().filter(isContent).flatMap(rulesOf)));
   const lacking = [...findUnused()].map((path) => folder + fixedStartOf(path));
   const inRing = lacking.length === 0 ? [] : await remote.ask((client) => listStarts(client, lacking));
   for (const name of inRing) if (!gone.has(name)) names.add(name);
@@ -115,7 +116,7 @@ async function findGaps(remote: Remote, { headers, folder, files, gone }: Upload
       return `protects no file: ${path} matches none, as paths begin at the folder of this file; did you mean /*?`;
     }
     if (path === "/*") {
-      // All files have rules of their own, and this one is for later files.
+      // All files are exempt, and this one is for later files.
       if (names.values().some(isContent)) return [];
       return "protects no file: its folder has no others. If its pages have moved, move it to their folder";
     }

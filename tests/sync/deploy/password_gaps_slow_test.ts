@@ -13,6 +13,7 @@ const sites: readonly [files: string, paths: string, warning: string | undefined
   ["members/a.txt", "/members/*", undefined],
   ["members/a.txt", "/Members/*", "protects no file: /Members/* matches none; did you mean /members/?"],
   ["members/a.txt", "/members", "protects no file: /members matches none"],
+  ["members/index.html", "/members /members/*", undefined],
   ["café/a.txt", "/caf%C3%A9/*", undefined],
   ["members.html members.txt", "/members/*", 'a similar name, which may have the same text: "members.txt"'],
   ["members.html members.txt", "/members/* /members.txt", undefined],
