@@ -289,6 +289,19 @@ testWithNet("a redirect, a page without its ending and a part of a file have the
   assertStringIncludes(parts.header("content-type") ?? "", "multipart/byteranges");
 });
 
+testWithNet("a rewritten path has its Content-Type, unless it gets an error page", async () => {
+  await using site = await openSite({}, {
+    "_headers": "/api/*\n  Content-Type: application/jrd+json",
+    "_redirects": "/api/a /a.txt 200\n/api/b /a.txt 200!\n/api/c /a.txt 404\n/api/d /none 200",
+    "a.txt": "a",
+    "404.html": "none",
+  });
+  const answers = await Promise.all([..."abcd"].map((name) => site.ask(`/api/${name}`)));
+  assertEquals(answers.map(({ status }) => status), [200, 200, 404, 404]);
+  const hasType = answers.map(({ header }) => header("content-type") === "application/jrd+json");
+  assertEquals(hasType, [true, true, false, false]);
+});
+
 testWithNet("a file that a rule sends in place of another has its own tag", async () => {
   await using site = await openSite(
     {},
