@@ -71,8 +71,9 @@ const patterns: readonly (readonly [ExclusionReason, RegExp])[] = [
   ["unfinished", downloads],
   ["conflict", conflictCopy],
   ["packages", /^node_modules$/],
-  // RFC 8615: programs look for files in this folder.
-  ["dotFile", /^\.(?!well-known$)/],
+  // Programs look for files in `.well-known` (RFC 8615).
+  // Vite names a chunk after the folder `node_modules/.pnpm/`. Its hash is no word in lower case.
+  ["dotFile", /^\.(?!well-known$|pnpm[-.](?![a-z]{8})[\w-]{8}\.(?:js|css)(?:\.map)?$)/],
 ];
 
 /** How a name is judged. */
