@@ -60,6 +60,17 @@ export function isHashedName(name: string): boolean {
   return hash !== undefined && (isVite ? !isWords(hash) : isRandomBase64(hash));
 }
 
+/** A script or a style in Vite's folder, with anything in the place of the hash that is not only lower case. */
+const viteChunk = /(?:^|\/)assets\/.*[-.](?![a-z_-]{8})[\w-]{8}\.(?:js|css)(?:\.map)?$/;
+
+/**
+ * Whether a file is probably a script, a style or a font that each build replaces. It also accepts the hashes that look
+ * like words, so it may only decide about warnings.
+ */
+export function isBuildChunk(name: string): boolean {
+  return codeEnding.test(name) && (isHashedName(name) || viteChunk.test(name));
+}
+
 /**
  * Whether a text has letters and digits, and is no date such as `2dec2024`. Only in the names of scripts and the like,
  * they need not alternate: `a1234567` may be the number of a picture.

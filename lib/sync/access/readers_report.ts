@@ -14,6 +14,7 @@ import {
   isWithin,
   quoteText,
 } from "../../protocol/records/name.ts";
+import { isBuildChunk } from "../../protocol/records/hashed_name.ts";
 import type { Gain, ReachingKey, Visitors } from "../../protocol/requests.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
@@ -219,12 +220,14 @@ export async function foreseeLocks(
 }
 
 function describe(report: Report, question: ReadersQuestion & { readonly after: ReaderMap }): ReadersResult {
-  const { after, formerNames, advice } = question;
+  const { before, after, formerNames, advice } = question;
   const { closed, opened, stillPublic, ...all } = sortFiles(question);
   const isNews = newsTestOf(question);
   const [password, nobody] = [all.password.filter(isNews), all.nobody.filter(isNews)];
   if (closed.length > 0) report.remark(`Closed ${filesText(closed)}`);
-  reportOpened(report, { opened, formerNames });
+  // Each rollback brings back the scripts of an earlier build. A script that was closed is always named.
+  const isRoutine = (name: string) => isBuildChunk(name) && !before?.files.has(formerNames?.get(name) ?? name);
+  reportOpened(report, { opened: opened.filter((name) => !isRoutine(name)), formerNames });
   if (stillPublic.length > 0) {
     report.warn(`Everybody can still read ${filesText(stillPublic)}${namesText(stillPublic)}`);
   }

@@ -6,6 +6,7 @@ import { hash } from "node:crypto";
 import type { Remote } from "../../client/remote.ts";
 import { ruleBytesMax } from "../../files/site/path_table.ts";
 import { likeHeaders } from "../../files/site/site_headers.ts";
+import { isBuildChunk } from "../../protocol/records/hashed_name.ts";
 import { optional } from "../../protocol/field.ts";
 import type { CountedFiles, Gain, Verdict } from "../../protocol/requests.ts";
 import { countText } from "../../runtime/counts.ts";
@@ -108,7 +109,8 @@ export function reportVerdict(
 ): VerdictResult {
   if (refusal !== undefined) return reportRefusal(report, { refusal });
   const opened = mergeFiles(verdict.opened, opensNew ? verdict.added : undefined);
-  if (opened.count > 0) report.warn(`Everybody could then read ${filesText(opened)}`);
+  const named = mergeFiles(verdict.opened, opensNew && verdict.added ? withoutChunks(verdict.added) : undefined);
+  if (named.count > 0) report.warn(`Everybody could then read ${filesText(named)}`);
   if (exempted) {
     report.warn(
       `The lines in _headers that exempt another public folder also open a part of the site, ${filesText(exempted)}. ` +
@@ -125,6 +127,12 @@ export function reportVerdict(
     ...(addedWithPassword && { addedWithPassword: addedWithPassword.count }),
     ...(otherPasswords && { otherPasswords: otherPasswords.count }),
   };
+}
+
+/** Leaves out the scripts and styles of a build, which each rollback brings back. */
+function withoutChunks({ count, names: all }: CountedFiles): CountedFiles {
+  const names = all.filter((name) => !isBuildChunk(name));
+  return { count: count - all.length + names.length, names };
 }
 
 /** Names the links and keys that gain files. */
