@@ -65,7 +65,10 @@ export class CommandContext extends Remote implements Report {
 
   protected override noteUnreached(servers: readonly UnreachedServer[]): void {
     if (this.unreached === undefined) return super.noteUnreached(servers);
-    for (const server of servers) this.unreached.set(server.address, server);
+    for (const server of servers) {
+      // A removal must not replace the warning about a revocation.
+      if (!server.onlyRemoves || !this.unreached.has(server.address)) this.unreached.set(server.address, server);
+    }
   }
 
   /** Whether stdout gets nothing but one JSON object. */

@@ -6,7 +6,7 @@ import type { UnreachedServer } from "./requests.ts";
 
 /** Reads the field `unreached` of an answer. */
 export const readUnreached: Reader<readonly UnreachedServer[]> = listOf(
-  objectOf({ address: readAddress }, { name: readLabel, isFull: readTrue }),
+  objectOf({ address: readAddress }, { name: readLabel, isFull: readTrue, onlyRemoves: readTrue }),
   membersMax,
 );
 
@@ -16,6 +16,8 @@ export function describeUnreached(servers: readonly UnreachedServer[]): string {
     const [at, state] = [localAddressOf(address), isFull ? "full" : "offline"];
     return name === undefined ? `${at} (${state})` : `${name} (${at}, ${state})`;
   });
-  return `${names.join(", ")} ${names.length === 1 ? "has" : "have"} not stored this change: ` +
-    "readers who have lost access may still get in there";
+  const risk = servers.every(({ onlyRemoves }) => onlyRemoves)
+    ? "visitors may still get the removed files there"
+    : "readers who have lost access may still get in there";
+  return `${names.join(", ")} ${names.length === 1 ? "has" : "have"} not stored this change: ${risk}`;
 }

@@ -69,6 +69,8 @@ export interface UnreachedServer {
   readonly address: string;
   readonly name?: string;
   readonly isFull?: true;
+  /** Present if the write has only removed public files. */
+  readonly onlyRemoves?: true;
 }
 
 /** The answer to a GC. */

@@ -32,7 +32,7 @@ async function warningsOf(owner: Owner, action: Action): Promise<readonly [numbe
   if (typeof action !== "string") owner.save(action);
   const { output, json, exitCode } = await owner.run(typeof action === "string" ? action : "sync ~/site/ --yes");
   assertEquals(exitCode, 0, output);
-  return [output.split("may still get in there").length - 1, "unreached" in json];
+  return [output.split("may still get").length - 1, "unreached" in json];
 }
 
 function membersWith(logins: string): Action {
@@ -46,6 +46,8 @@ testAsOwner("a command that ends no reader's access names no server", async (own
       { "site/index.html": "new" },
       { "site/news.html": undefined, "site/latest.html": "news" },
       { "site/app.3f9a8b7c.js": undefined, "site/app.4f9a8b7d.js": "2" },
+      { "site/assets/a-Dk6rtm9r.js": "a hash that looks like a word" },
+      { "site/assets/a-Dk6rtm9r.js": undefined },
       membersWith("ada:password grace:other"),
       { "site/_redirects": undefined },
       "delete Pictures/2.jpg",
@@ -72,6 +74,14 @@ testAsOwner("each revocation names the server that is off, in one line", async (
   ) assertEquals(await warningsOf(owner, action), [1, true], JSON.stringify(action));
   const { output } = await owner.run("key remove ben");
   assertMatch(output, new RegExp(`${owner.ring.server(1).address}\\D*offline\\) has not stored this change`));
+}, options);
+
+testAsOwner("a deploy that only removes a page does not speak of lost access", async (owner) => {
+  await withAbsent(owner);
+  owner.save({ "site/news.html": undefined });
+  assertMatch((await owner.run("sync ~/site/")).output, /change: visitors may still get the removed files there/);
+  owner.save({ "site/about.html": undefined, "site/_headers": "/Members/*\n  Basic-Auth: ada:changed\n" });
+  assertMatch((await owner.run("sync ~/site/")).output, /change: readers who have lost access may still get in there/);
 }, options);
 
 testAsOwner("a forgotten computer may still get in at the server that is off", async (owner) => {
