@@ -10,7 +10,7 @@ import type { FileAnswer, InCommand, StatusAnswer, UnreachedServer } from "../pr
 import { describeUnreached } from "../protocol/unreached.ts";
 import { HttpAnswerError } from "../protocol/wire/protocol_error.ts";
 import { Route } from "../protocol/wire/stall.ts";
-import { standInsOf } from "../protocol/wire/stand_ins.ts";
+import { needsStandIn, standInsOf } from "../protocol/wire/stand_ins.ts";
 import { type Address, isHidden, localAddressOf } from "../ring/address.ts";
 import { type ConnectOptions, RingClient } from "./client.ts";
 import { connectToFirst } from "./first_answer.ts";
@@ -77,6 +77,8 @@ export class Remote {
   #restarts: Restarts | undefined;
   #routes = new Map<Address, Route>();
   #hasAskedForServers = false;
+  /** Whether {@linkcode useStandIn} has needed another server, and none was alive. */
+  #lacksStandIn = false;
   /** How many calls of {@linkcode keepConnection} are in force. */
   #keepers = 0;
   /** The connection for the next request, and since when it is unused. */
@@ -224,6 +226,7 @@ export class Remote {
   async useStandIn(): Promise<void> {
     const status = await this.status();
     const addresses = standInsOf(status);
+    this.#lacksStandIn = needsStandIn(status) && addresses.length === 0;
     if (addresses.length === 0) return;
     const lack = `${status.address} ${status.readOnly ? "is full and lacks files" : "is catching up"}`;
     try {
@@ -408,6 +411,11 @@ export class Remote {
       try {
         return await this.ask(request);
       } catch (error) {
+        if (this.#lacksStandIn && error instanceof RingError && error.kind === "unavailable") {
+          // The other servers may have been comparing their files for a moment.
+          await this.useStandIn();
+          if (!this.#lacksStandIn) continue;
+        }
         if (!(error instanceof BusyError)) throw error;
         if (!isNoted) this.remark(remark);
       }

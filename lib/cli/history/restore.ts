@@ -1,6 +1,6 @@
 /** `ring undo` and `ring restore`: bring files back as they were. */
 import type { RingClient } from "../../client/client.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { keepMovedFiles } from "../../files/history/past_steps.ts";
 import { optional } from "../../protocol/field.ts";
 import { emptyMirrorList, type ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
@@ -525,7 +525,9 @@ export async function carryOut(
     }
   } catch (error) {
     if (error instanceof Error && lacksSpace(error)) context.warn(fullText);
-    throw error;
+    const isRefused = error instanceof RingError && error.kind === "conflict" && !(error instanceof ChangedError);
+    if (!isRefused || mode !== "whole" || options.deploy === undefined) throw error;
+    tally.fail({ name: options.deploy.folder }, error);
   }
   const hasChanged = counts.restored + counts.deleted > 0;
   if (hasChanged || steps.length === 0) context.print(summary({ ...counts, moved }));

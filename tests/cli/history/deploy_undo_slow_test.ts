@@ -201,7 +201,7 @@ testAsOwner("the undo of a key does not publish a page whose password has gone s
   owner.logIn(ci);
   const id = await deploy(owner, site);
   await owner.run("delete www/_headers");
-  await assertRejects(() => owner.run(`undo ${id}`), Error, "would lose its password");
+  assertStringIncludes((await owner.run(`undo ${id}`)).output, "would lose its password");
   assertEquals((await visit(owner, "/members/list.html")).status, 404);
 });
 

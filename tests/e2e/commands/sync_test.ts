@@ -347,6 +347,21 @@ testOnRing(
 );
 
 testOnRing(
+  "--watch changes nothing while _headers is a broken link, and goes on when its file is there",
+  async ({ machine, first: server }) => {
+    await save(machine, { a: "1" });
+    Deno.symlinkSync("../rules", machine.path("site/_headers"));
+    const { promise: until, resolve: stop } = Promise.withResolvers<void>();
+    const watching = server.runClient(["--sync", "site", "--watch"], { until });
+    assertEquals([(await server.runClient(["--sync", "site"])).code, await names(server)], [1, ""]);
+    Deno.writeTextFileSync(machine.path("rules"), "/*\n  X-Test: 1\n");
+    await eventually(async () => await names(server) === "_headers a", { what: "the sync" });
+    stop();
+    assertEquals((await watching).code, 130);
+  },
+);
+
+testOnRing(
   "--watch uploads a film when it is complete, and other files meanwhile",
   async ({ machine, first: server }) => {
     await save(machine, { "index.html": "old", "old.mp4": "old" });
