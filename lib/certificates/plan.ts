@@ -22,7 +22,10 @@ const hourlyFailuresMax = 4;
 /** After this many failures in a row, a restart no longer shortens the pause. Let's Encrypt allows 1,152. */
 const hurriedFailuresMax = 500;
 
-/** In this last part of its life, a certificate is also replaced by one with fewer names, or from any authority. */
+/**
+ * In this last part of its life, a certificate is also replaced by one with fewer names, from any authority, or that the
+ * ring cannot store.
+ */
 const lastLife = 1 / 10;
 
 /**
@@ -58,6 +61,8 @@ export interface Failure {
   /** When the last attempts began, the latest first. */
   readonly times: readonly number[];
   readonly reason: string;
+  /** Whether the authority had another reason than that it did not find the ring. Older releases do not record this. */
+  readonly isRefused?: boolean;
   /** The pause that the authority has asked for, or 0. */
   readonly retryAfterMs: number;
   /** The start of the name's newest certificate at that time, or 0. A later certificate ends the failure. */
@@ -132,6 +137,13 @@ export function planOrder(facts: Facts): OrderPlan | undefined {
   return needed.length === 0 ? undefined : { names, needed, retried };
 }
 
+/** Whether an order replaces a certificate that is about to expire, or has expired. */
+export function isUrgent({ needed }: OrderPlan, facts: Facts): boolean {
+  return needed.map((name) => certificateFor(name, facts)).some((held) =>
+    held !== undefined && isEnding(held, facts.now)
+  );
+}
+
 /** Whether a certificate is known to be from another authority than this server's. */
 export function isForeign({ authority }: Certificate, facts: Facts): boolean {
   return authority !== undefined && authority !== facts.authority;
@@ -167,12 +179,12 @@ export function failureOf(name: string, facts: Facts): Failure | undefined {
 
 /** Counts one more failure of a name. */
 export function nextFailure(
-  { name, reason, retryAfterMs }: { readonly name: string } & Pick<Failure, "reason" | "retryAfterMs">,
+  { name, ...result }: { readonly name: string } & Pick<Failure, "reason" | "isRefused" | "retryAfterMs">,
   facts: Facts,
 ): Failure {
   const { count = 0, times: earlier = [] } = failureOf(name, facts) ?? {};
   const times = [facts.now, ...earlier].slice(0, hourlyFailuresMax);
-  return { count: count + 1, times, reason, retryAfterMs, certifiedFrom: certifiedFrom(name, facts) };
+  return { count: count + 1, times, ...result, certifiedFrom: certifiedFrom(name, facts) };
 }
 
 /** When to retry a name. A restart retries at once, as far as the limits allow: the owner may have mended the cause. */

@@ -31,6 +31,15 @@ export type Link = number;
 /** Identifies a client's request, chosen by the shell. */
 export type RequestId = number;
 
+/** How many copies a PUT or a DELETE needs. */
+export interface Quorum {
+  /**
+   * Present, and true, if one copy is enough, whatever `minCopies` is. Only the server's own parts set this: no request
+   * of a client and no message has such a field.
+   */
+  readonly skipsQuorum?: true | undefined;
+}
+
 /** A client's request for a file, as the shell passes it to the core. */
 export type FileRequest =
   | {
@@ -43,8 +52,8 @@ export type FileRequest =
     /** Present, and true, to get only the newest record or tombstone of all servers. Nothing is fetched or stored. */
     readonly isLookUp?: true;
   }
-  | { readonly type: "DELETE"; readonly item: string; readonly replaces?: Replaceable; readonly more?: string }
-  | {
+  | Quorum & { readonly type: "DELETE"; readonly item: string; readonly replaces?: Replaceable; readonly more?: string }
+  | Quorum & {
     readonly type: "PUT";
     readonly item: string;
     readonly replaces?: Replaceable;

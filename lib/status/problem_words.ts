@@ -188,7 +188,9 @@ export function rebuilt(name: string): Words {
   };
 }
 
-export function certificate({ hosts, until, failure }: NonNullable<Condition["certificate"]>, now: number): Words {
+export function certificate(problem: NonNullable<Condition["certificate"]>, now: number): Words {
+  const { hosts, until, failure, cause } = problem;
+  const subject = cause === "ring" ? "The ring cannot store a new one" : "The last order has failed";
   const date = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium" });
   const title = until === undefined
     ? `There is no certificate for ${hosts}`
@@ -196,13 +198,21 @@ export function certificate({ hosts, until, failure }: NonNullable<Condition["ce
   return {
     title,
     risk: `${until === undefined ? "" : "It was not renewed. "}Without a valid one, browsers do not show the site.` +
-      (failure === undefined ? "" : ` The last order has failed: ${failure}`),
+      (failure === undefined ? "" : ` ${subject}: ${failure}`),
     steps: [
-      "With --domain: check that the internet works, that DNS leads here, and that port 80 is open. " +
-      "Then: `sudo systemctl restart ring`",
+      certificateStep(problem),
       ...(until === undefined ? [] : ["With --tls-cert: replace the file. Then: `sudo systemctl reload ring`"]),
     ],
   };
+}
+
+function certificateStep({ failure, cause }: NonNullable<Condition["certificate"]>): string {
+  if (failure === undefined) return "With --domain: look for the reason in the log: `journalctl -u ring`";
+  if (cause === "ring") return "With --domain: remove that cause. The server then orders the certificate by itself";
+  const check = cause === "authority"
+    ? "remove that cause, or wait for the next attempt. To retry at once"
+    : "check that the internet works, that DNS leads here, and that port 80 is open. Then";
+  return `With --domain: ${check}: \`sudo systemctl restart ring\``;
 }
 
 export function port(name: string, { usual, used }: NonNullable<Condition["port"]>): Words {

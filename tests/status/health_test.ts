@@ -157,6 +157,18 @@ Deno.test("a certificate that all servers share is one problem", () => {
   assertEquals(healthWith({ a: server, b: server }, { now }).problems.length, 1);
 });
 
+Deno.test("the advice for a certificate names DNS only if the authority did not find the ring", () => {
+  const cases = [[{ failure: "x" }, true], [{ failure: "x", cause: "ring" }, false], [
+    { failure: "x", cause: "authority" },
+    false,
+  ], [{}, false]] as const;
+  for (const [facts, namesDns] of cases) {
+    const condition = { since, certificate: { hosts: "a.org", ...facts } };
+    const { problems } = healthWith({ a: { condition } }, { now });
+    assertEquals(problems.map(({ steps }) => steps.join().includes("DNS")), [namesDns], JSON.stringify(facts));
+  }
+});
+
 Deno.test("each certificate of a server is a problem of its own, so that dismissing one hides no other", () => {
   const condition = {
     since,

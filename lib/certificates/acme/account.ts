@@ -330,6 +330,8 @@ export class AcmeError extends Error {
     readonly more: {
       /** The host name that failed. */
       readonly host?: string;
+      /** Whether the authority did not find this ring at that host name. */
+      readonly isNotFound?: boolean;
       /** The errors of further host names that failed in the same order. */
       readonly others?: readonly AcmeError[];
       /** Whether the authority is unreachable or busy, so that the same request may succeed later. */

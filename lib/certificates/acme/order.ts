@@ -233,7 +233,7 @@ function failureOf(resource: Resource): AcmeError {
   }
   const isUnreachable = unreachableTypes.has(String(problem?.type).replace(errorPrefix, ""));
   const what = isUnreachable ? `did not find this ring at http://${host}/` : `did not accept ${host}`;
-  return new AcmeError(`The certificate authority ${what}: ${reason}`, { host, ...retry });
+  return new AcmeError(`The certificate authority ${what}: ${reason}`, { host, isNotFound: isUnreachable, ...retry });
 }
 
 /** The types of errors that mean that the authority did not reach this ring at the host name. */

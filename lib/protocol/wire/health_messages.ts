@@ -94,7 +94,15 @@ const readMissingFlag = objectOf({ name: readSentence, since: readDate });
 
 /** Host names whose certificate is missing (no `until`), or should have been renewed. */
 export type CertificateProblem = ReturnType<typeof readCertificate>;
-const readCertificate = objectOf({ hosts: readSentence }, { until: readDate, failure: readSentence });
+const readCertificate = objectOf({ hosts: readSentence }, {
+  until: readDate,
+  failure: readSentence,
+  /**
+   * The kind of `failure`: the `ring` cannot store a certificate, or the `authority` is unreachable or refuses. Absent
+   * if the authority did not find the ring at a name, and from older releases.
+   */
+  cause: oneOf(["ring", "authority"]),
+});
 
 /** The site port of another server, which this one has reached at some time (`lib/server/health/site_looks.ts`). */
 export type SiteLook = ReturnType<typeof readSiteLook>;

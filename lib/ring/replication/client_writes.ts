@@ -19,11 +19,11 @@ export class ClientWrites {
 
   /** Writes a file for a client. */
   put(ask: Extract<FileRequest, { type: "PUT" }>, answer: Answer): void {
-    const { item: name, replaces, sha256, size, contentType, modified, body, upload } = ask;
+    const { item: name, replaces, sha256, size, contentType, modified, body, upload, skipsQuorum } = ask;
     const date = modified !== undefined && { modified };
     const record = { name, sha256, size, contentType, ...date, ...this.#moreOf(ask) };
     const claim = ask.before && stampBefore(ask.before, { self: this.#parts.self, sha256 });
-    const draft: Draft = { record, body, upload, ...(claim && { claim }) };
+    const draft: Draft = { record, body, upload, skipsQuorum, ...(claim && { claim }) };
     const then = (result: ConditionalResult) => {
       if (result.status !== 200) return answerFailure(result, answer);
       const isNew = result.previous === undefined || result.previous.deleted === true;
@@ -40,10 +40,11 @@ export class ClientWrites {
 
   /** Deletes a file for a client: writes a tombstone, if any server has the file. */
   delete(ask: Extract<FileRequest, { type: "DELETE" }>, answer: Answer): void {
-    const { item, replaces } = ask;
+    const { item, replaces, skipsQuorum } = ask;
     const { conditionalWrites, reads, clock, effects } = this.#parts;
     const tombstone: Draft = {
       record: { name: item, sha256: "", size: 0, contentType: "", deleted: true, ...this.#moreOf(ask) },
+      skipsQuorum,
     };
     const then = (result: ConditionalResult) => {
       if (result.status !== 200) return answerFailure(result, answer);

@@ -18,6 +18,8 @@ export interface NameState {
   readonly isFailing?: boolean;
   /** Why its last order has failed. */
   readonly reason?: string | undefined;
+  /** The kind of that reason, unless the authority did not find the ring. */
+  readonly cause?: CertificateProblem["cause"] | undefined;
 }
 
 /** One problem for the names without a certificate, and then one for each date of expiry, the earliest first. */
@@ -31,6 +33,12 @@ export function findCertificateProblems(states: readonly NameState[], now: numbe
   return groups.sort(([a = 0], [b = 0]) => a - b).map(([until, group]) => {
     const failure = [...new Set(group.flatMap(({ reason }) => reason ?? []))].join("; ").slice(0, errorLengthMax);
     const hosts = group.map(({ name }) => name).join(", ");
-    return { hosts, ...(until !== undefined && { until }), ...(failure !== "" && { failure }) };
+    const [cause, ...otherCauses] = new Set(group.flatMap(({ reason, cause }) => reason === undefined ? [] : [cause]));
+    return {
+      hosts,
+      ...(until !== undefined && { until }),
+      ...(failure !== "" && { failure }),
+      ...(cause !== undefined && !otherCauses.includes(undefined) && { cause }),
+    };
   });
 }

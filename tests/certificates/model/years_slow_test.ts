@@ -47,6 +47,8 @@ for (let seed = 1; seed <= 10; seed++) {
     const [first, others] = ["club.test", manyNames(random.between(2, 20))];
     const draw = () => random.shuffle([first, ...others.filter(() => random.chance(0.8))]);
     const flags = Array.from({ length: random.between(1, 3) }, draw);
+    // In every second ring, one server is missing for the quorum.
+    world.minCopies = flags.length + seed % 2;
     const startAll = async () => {
       for (const [server, names] of flags.entries()) await world.start(names, { server });
     };

@@ -22,6 +22,14 @@ Deno.test("the answer is 504 if fewer servers than minCopies have stored a write
   assertStringIncludes(server.answerTo(request)?.error ?? "", "2 of 3 copies");
 });
 
+Deno.test("a write that skips the quorum needs one copy", () => {
+  const server = inRingWith({ minCopies: 3 }, "B", "C");
+  server.learn("B", memberOf("C", { status: "dead" }));
+  const request = server.forget().ask({ ...putOf("a", "text"), skipsQuorum: true });
+  report(server, "B", { deed: "failed" });
+  assertEquals([server.answerTo(request)?.status, server.answerTo(request)?.copies], [201, 1]);
+});
+
 Deno.test("a server whose clock is far from the median of the others refuses writes of clients", () => {
   const far = clockDifferenceMaxMs + 1000;
   const cases: readonly { jump: number; clocks: Partial<Record<Name, number>>; error?: string }[] = [

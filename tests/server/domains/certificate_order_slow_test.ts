@@ -92,12 +92,12 @@ class Site implements AsyncDisposable {
 
 testWithNet("no certificate is ordered while the ring could not store it", async () => {
   const backend = new FakeBackend();
-  backend.refusal = { status: 503, error: "There is 1 live server, and --min-copies needs 2" };
+  backend.answer = { status: 507, error: "No disk has space" };
   await using authority = new FakeAuthority();
   await using server = new Server(backend, { directory: authority.directory });
   await eventually(() => server.looks > 100, { what: "some looks" });
   assertEquals(authority.asked, []);
-  backend.refusal = undefined;
+  backend.answer = undefined;
   await eventually(() => authority.asked.includes("/order"), { what: "an order" });
 });
 

@@ -3,7 +3,9 @@ import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { connect } from "node:tls";
 import { RingClient } from "../../../lib/client/client.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { SiteCertificate } from "../../../lib/server/domains/site_certificate.ts";
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
+import { Fetcher } from "../../../lib/server/peers/bodies/fetcher.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { certificateDays, needsPebble, Pebble, pollMs } from "../../certificates/acme/pebble.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -94,6 +96,14 @@ async function trustedOf(server: RunningServer, { pebble }: Site, old = ""): Pro
   }, { what: "a certificate", withinMs: 60_000 });
 }
 
+/** Waits until the server that has ordered a certificate has stored it. */
+async function untilOrderHasEnded(wire: Wire): Promise<void> {
+  await eventually(async () => {
+    const list = await wire.ask({ type: "LIST", prefix: "_ring/certificates/" });
+    return list.type === "LIST" && list.files.some(({ name, size }) => name.endsWith("/ordering") && size === 0);
+  }, { what: "the end of the order" });
+}
+
 Deno.test({
   name: "one server orders a certificate, the authority checks another server, and both get the certificate",
   ...needsPebble,
@@ -117,6 +127,39 @@ Deno.test({
     const serial = await trustedOf(await site.start("127.0.0.1"), site);
     const ca = await site.pebble.root();
     assertEquals(await shownBy(await site.start("127.0.0.2"), ca), { serial, isTrusted: true });
+  },
+});
+
+Deno.test({
+  name: "a visitor waits for a new server that has listed the site's certificate, and still fetches it",
+  ...needsPebble,
+  fn: async () => {
+    await using site = await Site.open("127.0.0.1");
+    const domains = names.map((name) => ({ name, folder: "" }));
+    const webAt = (ip: string) => ({ web: { ip, port: 0, plainPort: site.port, domains, site: "www/" } });
+    const serial = await trustedOf(await site.start("127.0.0.1", webAt("127.0.0.1")), site);
+    const ca = await site.pebble.root();
+    // The bodies of certificates arrive ten looks after the first one was requested.
+    const arrival = Promise.withResolvers<void>();
+    using _ = { [Symbol.dispose]: arrival.resolve };
+    let looksLeft = Infinity;
+    using _counting = replaceMethod(SiteCertificate.prototype, "look", (look) =>
+      function (this: SiteCertificate) {
+        if (--looksLeft === 0) arrival.resolve();
+        return look.call(this);
+      });
+    using _slow = replaceMethod(Fetcher.prototype, "fetch", (fetch) =>
+      async function (this: Fetcher, task, onMoving) {
+        if (task.record.name.endsWith(".pem")) {
+          looksLeft = Math.min(looksLeft, 10);
+          await arrival.promise;
+        }
+        return await fetch.call(this, task, onMoving);
+      });
+    // It cannot order one itself: it lacks the root certificate for connections to the authority.
+    const authority = { directory: site.pebble.url, lookMs: 50 };
+    const second = await site.start("127.0.0.2", { ...webAt("127.0.0.2"), authority });
+    assertEquals(await shownBy(second, ca), { serial, isTrusted: true });
   },
 });
 
@@ -198,15 +241,51 @@ Deno.test({
     const full = await site.start("127.0.0.1", { ...small, previous: home.address });
     await trustedOf(full, site);
     using wire = await Wire.connect(home.address, secret);
-    await eventually(async () => {
-      const list = await wire.ask({ type: "LIST", prefix: "_ring/certificates/" });
-      return list.type === "LIST" && list.files.some(({ name, size }) => name.endsWith("/ordering") && size === 0);
-    }, { what: "the end of the order" });
+    await untilOrderHasEnded(wire);
     await home.stop();
     await site.running.pop()?.stop();
     const authority = { directory: `https://127.0.0.1:${freePort("127.0.0.1")}/dir`, lookMs: 50 };
     const again = await site.start("127.0.0.1", { ...small, authority });
     await trustedOf(again, site).finally(() => again.stop());
+  },
+});
+
+Deno.test({
+  name: "without the quorum, a server gets, renews and stores its certificate, and refuses the writes of clients",
+  ...needsPebble,
+  fn: async () => {
+    using folder = new TempDirectory();
+    await using site = await Site.open("127.0.0.1");
+    const flagsOf = (name: string) => ({ minCopies: 2, dataDirectory: () => `${folder.path}/${name}` });
+    const first = await site.start("127.0.0.1", flagsOf("first"));
+    const issued = await trustedOf(first, site);
+    const second = await site.start("127.0.0.2", flagsOf("second"));
+    await untilTheSame(site);
+    await second.stop();
+
+    const wholeSecond = Math.floor(Date.now() / 1000);
+    await eventually(() => Date.now() / 1000 >= wholeSecond + 1);
+    const aheadMs = (certificateDays * 2 / 3 + 2) * 86_400_000;
+    using _ = replaceMethod(Date, "now", (now) => () => now() + aheadMs);
+    const renewed = await trustedOf(first, site, issued);
+    {
+      using wire = await Wire.connect(first.address, secret);
+      await untilOrderHasEnded(wire);
+      for (const item of ["a.txt", "_ring/certificates/ordering"]) {
+        for (const write of [{ type: "PUT", item, size: 0 }, { type: "DELETE", item }] as const) {
+          const forged = { ...write, skipsQuorum: true };
+          assertEquals((await wire.ask(forged)).status, 503, `${write.type} ${item}`);
+        }
+      }
+    }
+
+    await first.stop();
+    site.running.length = 0;
+    const authority = { directory: site.pebble.url, lookMs: 50 };
+    // Neither server can order now: they lack the root certificate for connections to the authority.
+    assertEquals(await trustedOf(await site.start("127.0.0.1", { ...flagsOf("first"), authority }), site), renewed);
+    const returned = await site.start("127.0.0.2", { ...flagsOf("second"), authority });
+    assertEquals(await trustedOf(returned, site, issued), renewed);
   },
 });
 
