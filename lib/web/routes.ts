@@ -5,7 +5,7 @@
  */
 import type { Key } from "../files/access/key.ts";
 import { redirectToFolder, type Reply } from "./http/reply.ts";
-import { allowReading, queryOf, type WebRequest } from "./http/request.ts";
+import { allowReading, healthChecks, queryOf, type WebRequest } from "./http/request.ts";
 import { pagePaths, pageReply } from "./page.ts";
 import type { RingRoutes } from "./ring_routes.ts";
 import * as actions from "./api/actions.ts";
@@ -89,9 +89,7 @@ export const routes: readonly Route[] = [
   ...pagePaths.filter((path) => path !== "_ring/page.css").map((path) => ({ path, ...pageFile, handle: sendPageFile })),
 
   // The server and its files.
-  { path: "_ring/health", ...probe, handle: report((control) => control.health()) },
-  { path: "_ring/ready", ...probe, handle: report((control) => control.ready()) },
-  { path: "_ring/serving", ...probe, handle: report((control) => control.serving()) },
+  ...healthChecks.map((check) => ({ path: `_ring/${check}`, ...probe, handle: report((control) => control[check]()) })),
   // The owner must be able to look at a server that cannot reach the others.
   {
     path: "_ring/status.json",

@@ -36,11 +36,21 @@ import {
   type Reply,
   sendReply,
 } from "./reply.ts";
-import { headProblem, type IdleLimits, idleMsAfter, isEncrypted, type WebRequest } from "./request.ts";
+import {
+  headProblem,
+  type HealthCheck,
+  healthCheckOf,
+  type IdleLimits,
+  idleMsAfter,
+  isEncrypted,
+  type WebRequest,
+} from "./request.ts";
 import { type AnsweredRequest, RequestLog } from "./request_log.ts";
 
 /** How many requests may wait on one connection. A client that sends more is disconnected. */
 const waitingMax = 256;
+
+const starting: Problem = { status: 503, detail: "The server is starting" };
 
 const log = logger("http");
 
@@ -52,7 +62,9 @@ export interface Service {
    * replies may not be sent again: then `node:http` reads all requests.
    */
   readonly version: () => number | undefined;
-  /** Answers a request that came without TLS to a port for HTTPS; `undefined` to redirect it. */
+  /** Answers a health check that came without TLS to a port for HTTPS. It gets no field of the request. */
+  readonly checkHealth?: (check: HealthCheck) => Reply | Promise<Reply>;
+  /** Answers any other request that came without TLS to a port for HTTPS; `undefined` to redirect it. */
   readonly answerPlain?: ((url: string) => Reply | undefined) | undefined;
 }
 
@@ -272,7 +284,6 @@ export class Connection implements ClientConnection {
   }
 
   #replyTo(request: IncomingMessage): Reply | Promise<Reply> {
-    const { service, isForTls } = this.#context;
     const early = this.#earlyReply;
     this.#earlyReply = undefined;
     if (early !== undefined) {
@@ -281,9 +292,7 @@ export class Connection implements ClientConnection {
     }
     const problem = headProblem(request);
     if (problem !== undefined) return problem;
-    if (isForTls && !isEncrypted(request)) {
-      return service?.answerPlain?.(request.url ?? "") ?? redirectToHttps(request);
-    }
+    if (this.#context.isForTls && !isEncrypted(request)) return replyWithoutTls(this.#context, request);
     return replyOfService(this.#context, request);
   }
 
@@ -407,8 +416,14 @@ export class Connection implements ClientConnection {
 
 /** Asks the service of a web server for its reply. Never throws. */
 export function replyOfService({ service }: ConnectionContext, request: WebRequest): Reply | Promise<Reply> {
-  if (service === undefined) return { status: 503, detail: "The server is starting" };
-  return callHandler(service.handle, request);
+  return service === undefined ? starting : callHandler(service.handle, request);
+}
+
+/** The reply to plain HTTP at a port for HTTPS. Load balancers take a redirect for success, so a check never gets one. */
+function replyWithoutTls({ service }: ConnectionContext, request: WebRequest): Reply | Promise<Reply> {
+  const check = healthCheckOf(request);
+  if (check !== undefined) return callHandler(() => service?.checkHealth?.(check) ?? starting, request);
+  return service?.answerPlain?.(request.url ?? "") ?? redirectToHttps(request);
 }
 
 /** Passes the requests and errors of `node:http` to the connections that they come from. */

@@ -467,3 +467,13 @@ export function targetName(target: FileTarget): string {
 export function isJson({ headers }: Pick<WebRequest, "headers">): boolean {
   return /^application\/json\b/i.test(headers["content-type"] ?? "");
 }
+
+/** The health checks, by their paths below `/_ring/`. */
+export const healthChecks = ["health", "ready", "serving"] as const;
+export type HealthCheck = typeof healthChecks[number];
+
+/** The health check that a GET or HEAD asks for, if any. */
+export function healthCheckOf({ method, url = "" }: WebRequest): HealthCheck | undefined {
+  const [path] = url.split("?", 1);
+  return method === "GET" || method === "HEAD" ? healthChecks.find((check) => path === `/_ring/${check}`) : undefined;
+}

@@ -7,6 +7,7 @@ import { SiteCertificate } from "../../../lib/server/domains/site_certificate.ts
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
 import { Fetcher } from "../../../lib/server/peers/bodies/fetcher.ts";
 import { startServer } from "../../../lib/server/server.ts";
+import { routes } from "../../../lib/web/routes.ts";
 import { certificateDays, needsPebble, Pebble, pollMs } from "../../certificates/acme/pebble.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_port.ts";
@@ -15,7 +16,8 @@ import { replaceMethod } from "../double.ts";
 import { untilAlive } from "../ring.ts";
 import { Wire } from "../wire.ts";
 
-const secret = new Secret(Secret.generate());
+const secretText = Secret.generate();
+const secret = new Secret(secretText);
 const names = ["example.org", "www.example.org"];
 
 /** Servers of one ring, each with its own address, and the authority from which they order certificates. */
@@ -290,7 +292,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "plain HTTP redirects to HTTPS, except for the authority",
+  name: "plain HTTP redirects to HTTPS, except for the authority and the health checks",
   ...needsPebble,
   fn: async () => {
     await using site = await Site.open("127.0.0.1");
@@ -303,6 +305,20 @@ Deno.test({
     await led.text();
     const challenge = await ask(`${plain}/.well-known/acme-challenge/token`);
     assertMatch(await challenge.text(), /^token\.[\w-]{43}$/);
+    const headers = { Authorization: `Bearer ${secretText}` };
+    for (const [check, text] of Object.entries({ health: "ok\n", ready: "ready\n", "serving?a": "ready\n" })) {
+      const answer = await ask(`${plain}/_ring/${check}`, { headers });
+      assertEquals([answer.status, await answer.text()], [200, text]);
+    }
+    const others = routes.map(({ path }) => path).filter((path) => !/^_ring\/(health|ready|serving)$/.test(path));
+    for (const path of [...others, "_ring/health/", "_ring/health%2F..%2Fmetrics", "a?/_ring/health"]) {
+      const answer = await ask(`${plain}/${path}`, { headers });
+      await answer.body?.cancel();
+      assertEquals(answer.status, 308, path);
+    }
+    const put = await ask(`${plain}/_ring/health`, { method: "PUT", headers });
+    await put.body?.cancel();
+    assertEquals(put.status, 308);
   },
 });
 

@@ -253,6 +253,7 @@ Deno.test("a visitor who comes during the start does not get the provisional cer
   const answer = visitor.ask({ target: "/a" });
   // The server has read the visitor's first bytes when it has answered a later client.
   assertEquals((await ask(web.port, "/")).status, 308);
+  assertEquals((await ask(web.port, "/_ring/serving")).status, 503, "a load balancer takes a redirect for healthy");
   web.renew(() => real);
   web.serve({ handle: echoPlain, version: () => undefined });
   assertEquals((await answer).text, "/a 0");
