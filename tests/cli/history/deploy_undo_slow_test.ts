@@ -91,6 +91,18 @@ testAsOwner("a deploy between the plan of an undo and its change is noticed", as
   assertEquals(await read(owner), added);
 });
 
+for (const action of ["undo", "restore"]) {
+  testAsOwner(`no preview is published over the web UI's ${action} of its site`, async (owner) => {
+    await deploy(owner, first);
+    const at = new Date().toISOString();
+    const id = await deploy(owner, { ...second, "index.html": "loads 1" });
+    const preview = await deploy(owner, third, " --preview");
+    assertEquals(await owner.send({ method: "POST", target: `/_ring/${action}?id=${id}&folder=www/&at=${at}` }), 200);
+    await assertRejects(() => owner.run(`publish ${preview}`), Error, "Make the preview again");
+    assertEquals(await read(owner), first);
+  });
+}
+
 /** Later commands that block no undo, and the files that they leave. */
 const harmless: Readonly<Record<string, { run: (owner: Owner) => Promise<unknown>; left: Site }>> = {
   "a put": { run: (owner) => owner.run("put ~/a --as www/about.html"), left: { ...first, "about.html": "a" } },
