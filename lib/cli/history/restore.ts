@@ -5,7 +5,7 @@ import { keepMovedFiles } from "../../files/history/past_steps.ts";
 import { optional } from "../../protocol/field.ts";
 import { emptyMirrorList, type ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
 import { isCommandIdStart } from "../../protocol/records/command_id.ts";
-import { isFolderName, quotePath, quoteText } from "../../protocol/records/name.ts";
+import { isFolderName, isHeadersFile, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
 import { logsOf } from "../../protocol/records/sqlite_files.ts";
 import type { PlanAnswer, PlannedStep, Verdict } from "../../protocol/requests.ts";
@@ -193,6 +193,11 @@ async function undo(
   context.beginCommand(`undo ${command}`);
   // A smaller plan is quick, even if the connection was slow.
   using _ = steps.length > pageRecordsMax ? showUndoEstimate(context, planMs) : undefined;
+  // The server tells no key whether passwords differ.
+  const hasKey = (await context.connectOptions()).secret?.user !== undefined;
+  for (const { item } of steps.filter(({ item, to }) => hasKey && to && isHeadersFile(item))) {
+    context.warn(`This brings back the older ${item}. If that has other passwords, they work again`);
+  }
   const whole = site !== undefined && { mode: "whole", status, deploy: deployOf(status, [site || "/"]) } as const;
   return await carryOut(context, { steps, json, moved: undone?.moved, yes, ...whole });
 }

@@ -103,7 +103,7 @@ export class UndoPlanner {
       const page = await answerPlan(this.#source, plan, rest);
       if (deploy === undefined) return page;
       const later = isFirst && page.steps.length > 0 ? await this.#deploys.findLater(deploy) : undefined;
-      return later ? refused(409, laterDeployText(deploy, { later, key })) : this.#keepWhole(page, deploy);
+      return later ? refused(409, laterDeployText(deploy, { later, key })) : this.#keepWhole(page, { deploy, key });
     };
     let count = 0;
     const moment = lost ? undefined : findSiteMoment(this.#source.files);
@@ -131,11 +131,11 @@ export class UndoPlanner {
   }
 
   /** Refuses a plan that would revert only a part of a deploy, unless the user has changed or purged the rest. */
-  #keepWhole(page: PlanAnswer, deploy: SiteDeploy): PlanAnswer {
+  #keepWhole(page: PlanAnswer, { deploy, key }: { readonly deploy: SiteDeploy } & Pick<Undoer, "key">): PlanAnswer {
     const isPurged = (name: string) =>
       isPurgedSince(page.undone?.from ?? 0, this.#source.read((store) => store.look(purgedFolder + name)));
     const lost = page.steps.filter(({ item, lost }) => lost && !isPurged(item)).map(({ item }) => item);
-    if (lost.length > 0) return refused(410, lostVersionsText(deploy, lost));
+    if (lost.length > 0) return refused(410, lostVersionsText(deploy, { names: lost, key }));
     // A purged file stays away, like one whose name others have taken. The other files need not wait for them.
     const steps = page.steps.map(({ item, replaces, ...step }): PlannedStep =>
       step.lost || (step.to && step.sha256) ? { item, replaces, changed: true } : { item, replaces, ...step }
@@ -280,14 +280,25 @@ function laterDeployText(
   { later, key }: { readonly later: DatedCommand } & Pick<Undoer, "key">,
 ): string {
   const by = (key === undefined ? later.computer : undefined) ?? later.by;
-  return `The later deploy ${later.id} (${by === undefined ? "" : `by ${by}, `}${
+  const name = `${commandKindOf(later).type} ${later.id} (${by === undefined ? "" : `by ${by}, `}${
     utcText(later.time)
-  }) has changed the ` +
-    `site, and the undo would mix the two. First run \`ring undo ${later.id}\`, or revert all that has changed in the ` +
-    `folder since then: ${restoreCommandOf(deploy)}`;
+  })`;
+  return `The later ${name} has changed the site, and the undo would mix the two. ` +
+    `First run \`ring undo ${later.id}\`, or ${restoreAdvice(deploy, key)}`;
 }
 
-function lostVersionsText(deploy: SiteDeploy, names: readonly string[]): string {
+function lostVersionsText(
+  deploy: SiteDeploy,
+  { names, key }: { names: readonly string[] } & Pick<Undoer, "key">,
+): string {
   return `This server has no older version of some files${namesText(names)}. The undo would mix two deploys. ` +
-    `Deploy the older build again, or revert the rest of the folder: ${restoreCommandOf(deploy)}`;
+    `Ask another server with --ip, deploy the older build again, or ${restoreAdvice(deploy, key)}`;
+}
+
+/** A restore also reverts the work of others, and no key may run it. */
+function restoreAdvice(deploy: SiteDeploy, key: Key | undefined): string {
+  const files = deploy.folder === "" ? "the whole ring, also its private files" : "all files of the folder";
+  return `${key === undefined ? "" : "let the owner "}restore ${files} (try --dry-run first): ${
+    restoreCommandOf(deploy)
+  }`;
 }

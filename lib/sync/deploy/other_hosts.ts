@@ -30,8 +30,10 @@ export function withoutOtherHosts(deployed: Deployed): LocalFiles {
   const places = placesAmong([...found.files, ...found.excluded, ...found.unreadable], deployed);
   if (places.length === 0) return found;
   const stays = (file: Named) => placeOf(file, deployed) === undefined;
+  const unwanted = new Set(found.unreadable.filter((file) => !stays(file)).map(({ path }) => path));
   return {
     ...found,
+    failures: found.failures.filter(({ path }) => !unwanted.has(path)),
     files: found.files.filter(stays),
     unreadable: found.unreadable.filter(stays),
     excluded: [...found.excluded.filter(stays), ...places.map((name) => ({ name, reason: "otherHost" as const }))],

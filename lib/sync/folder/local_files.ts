@@ -300,6 +300,8 @@ async function addEntry(found: FoundEntry, search: Search): Promise<void> {
     await addFolder({ folder: path, prefix: name, selection, published: inside }, search);
   } catch (cause) {
     if (cause instanceof ArgumentError) throw cause;
+    const hasVanished = cause instanceof Deno.errors.NotFound && !entry.isSymlink && !name.includes("\ufffd");
+    if (hasVanished) return void search.skipped.push(`Skipped ${quotePath(path)}: it was removed`);
     const error = localFailure(cause, `put ${quotePath(path)}`);
     search.failures.push({ path, error });
     if (isUnreadable(found, cause)) search.unreadable.push({ path, name, error });

@@ -190,6 +190,13 @@ testAsOwner("a key undoes its own deploy by its ID, and nothing else", async (ow
   assertStringIncludes((await owner.run("sync ~/site/")).output, "to take this back: ring undo");
 });
 
+testAsOwner("a key is told that its undo brings back older passwords", async (owner) => {
+  owner.logIn(await owner.addKey({ name: "ci", read: [], write: ["www/"] }));
+  await deploy(owner, { ...first, _headers: "/*\n  Basic-Auth: ada:old\n" });
+  const id = await deploy(owner, { ...first, _headers: "/*\n  Basic-Auth: ada:new\n" });
+  assertStringIncludes((await owner.run(`undo ${id}`)).output, "other passwords, they work again");
+});
+
 testAsOwner("a key cannot use its undo to store another content", async (owner) => {
   const ci = await owner.addKey({ name: "ci", read: [], write: ["www/"] });
   owner.save({ diary: "secret" });

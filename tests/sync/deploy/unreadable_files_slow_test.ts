@@ -56,7 +56,7 @@ testAsOwner("a file that can no longer be read at its upload stops a deploy", as
 
 /** Things that look like an unreadable part of the site. */
 const harmless: Readonly<
-  Record<string, { files?: Record<string, string>; hidden?: string; link?: string; flags?: string }>
+  Record<string, { files?: Record<string, string>; hidden?: string; link?: string; flags?: string; isReported?: true }>
 > = {
   "an ignored file": { files: { "site/.ringignore": "a.log", "site/a.log": "a" }, hidden: "/a.log" },
   "an ignored folder": { files: { "site/.ringignore": "tmp/", "site/tmp/a": "a" }, hidden: "/tmp" },
@@ -64,20 +64,25 @@ const harmless: Readonly<
   "a new dot folder": { files: { "site/.cache/a": "a" }, hidden: "/.cache" },
   "a file of another host": { files: { "site/netlify.toml": "a" }, hidden: "/netlify.toml" },
   "lost+found": { files: { "site/lost+found/a": "a" }, hidden: "/lost+found" },
-  "lost+found with --all": { files: { "site/lost+found/a": "a" }, hidden: "/lost+found", flags: " --all" },
-  "an invalid name": { files: { "site/a\u0001b": "a" }, hidden: "\u0001b" },
+  "lost+found with --all": {
+    files: { "site/lost+found/a": "a" },
+    hidden: "/lost+found",
+    flags: " --all",
+    isReported: true,
+  },
+  "an invalid name": { files: { "site/a\u0001b": "a" }, hidden: "\u0001b", isReported: true },
   "a broken link": { link: "../gone" },
-  "a link to itself": { link: "link" },
-  "a link through a file": { link: "index.html/a" },
+  "a link to itself": { link: "link", isReported: true },
+  "a link through a file": { link: "index.html/a", isReported: true },
 };
 
-for (const [what, { files, hidden = "\0", link, flags = "" }] of Object.entries(harmless)) {
+for (const [what, { files, hidden = "\0", link, flags = "", isReported }] of Object.entries(harmless)) {
   testAsOwner(`${what} does not stop a deploy`, async (owner) => {
     await prepare(owner, files);
     if (link !== undefined) Deno.symlinkSync(link, owner.path("site/link"));
     using _ = makeUnreadable(hidden);
-    await owner.run(`sync ~/site/${flags}`);
-    assertEquals(await owner.names(), ["www/index.html", "www/new.html"]);
+    const { exitCode } = await owner.run(`sync ~/site/${flags}`);
+    assertEquals([exitCode, await owner.names()], [isReported ? 1 : 0, ["www/index.html", "www/new.html"]]);
   });
 }
 
@@ -87,7 +92,7 @@ testAsOwner("a file that vanishes during the scan does not stop a deploy", async
     if (`${path}`.endsWith("/a.js")) Deno.removeSync(path);
     return read(path);
   });
-  await owner.run("sync ~/site/");
+  assertEquals((await owner.run("sync ~/site/")).exitCode, 0);
   assertEquals(await owner.names(), ["www/index.html", "www/new.html"]);
 });
 
