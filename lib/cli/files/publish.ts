@@ -5,6 +5,7 @@ import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { hasPreviewOrigin, isPreviewHost, runsWorkers } from "../../files/site/service_workers.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
+import { indexName } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { addMounted, ruledFolders } from "../../sync/access/readers_report.ts";
@@ -103,7 +104,7 @@ async function publishPreview(
     return await printLastLines(context, {
       outcome: { json },
       names: [folder],
-      deploy: { folder, isSite: isPublished(status, folder) },
+      deploy: { folder, isSite: isPublished(status, folder) && contents.has(folder + indexName) },
       deleted,
       hasChanged: put.length + gone.size > 0,
       hasReplaced: replaced > 0,

@@ -5,7 +5,7 @@ import { optional } from "../../protocol/field.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import type { ExclusionReason } from "../../protocol/records/excluded_names.ts";
 import { isHashedName } from "../../protocol/records/hashed_name.ts";
-import { isHeadersFile, quotePath } from "../../protocol/records/name.ts";
+import { indexName, isHeadersFile, quotePath } from "../../protocol/records/name.ts";
 import type { Verdict } from "../../protocol/requests.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
 import { numberText } from "../../runtime/counts.ts";
@@ -178,7 +178,7 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
     hasChanged: hasReplaced || putNames.length > 0,
     hasReplaced,
     isRefused: uploads.isRefused,
-    deploy: { folder: prefix, isSite: sync.seen.isSite },
+    deploy: { folder: prefix, isSite: sync.seen.isSite && found.files.some(({ name }) => name === prefix + indexName) },
     deleted: plan.deleted,
     known: status,
     question: canRetry ? {} : { ...question, closing: found.places, opensNew },

@@ -4,7 +4,7 @@ import { isMade } from "../../protocol/internal_files/marker.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { commandTime } from "../../protocol/records/command_id.ts";
 import { commandKindOf, isTyped, undoneBy } from "../../protocol/records/command_kind.ts";
-import { namesText } from "../../protocol/records/name.ts";
+import { indexName, namesText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText, originOf } from "../../protocol/records/origin.ts";
 import type { HistoryRequest, PlanAnswer, PlannedStep } from "../../protocol/requests.ts";
 import { type FileRecord, newerOf, pageRecordsMax, purgedFolder } from "../../ring/file_record.ts";
@@ -132,10 +132,14 @@ export class UndoPlanner {
 
   /** Refuses a plan that would revert only a part of a deploy, unless the user has changed or purged the rest. */
   #keepWhole(page: PlanAnswer, { deploy, key }: { readonly deploy: SiteDeploy } & Pick<Undoer, "key">): PlanAnswer {
-    const isPurged = (name: string) =>
-      isPurgedSince(page.undone?.from ?? 0, this.#source.read((store) => store.look(purgedFolder + name)));
+    const look = (name: string) => this.#source.read((store) => store.look(name));
+    const isPurged = (name: string) => isPurgedSince(page.undone?.from ?? 0, look(purgedFolder + name));
     const lost = page.steps.filter(({ item, lost }) => lost && !isPurged(item)).map(({ item }) => item);
-    if (lost.length > 0) return refused(410, lostVersionsText(deploy, { names: lost, key }));
+    if (lost.length > 0) {
+      // The files of a folder without a start page, such as downloads, do not depend on each other.
+      const hasStartPage = look(deploy.folder + indexName) !== undefined;
+      return hasStartPage ? refused(410, lostVersionsText(deploy, { names: lost, key })) : page;
+    }
     // A purged file stays away, like one whose name others have taken. The other files need not wait for them.
     const steps = page.steps.map(({ item, replaces, ...step }): PlannedStep =>
       step.lost || (step.to && step.sha256) ? { item, replaces, changed: true } : { item, replaces, ...step }

@@ -168,6 +168,12 @@ testAsOwner("a deploy whose older versions did not fit is not undone in part", a
   assertEquals(await read(owner), second);
 }, { server: { bytesMax: 50_000 } });
 
+testAsOwner("a deploy that evicts its own older versions names the restore, and no undo", async (owner) => {
+  await deploy(owner, { ...first, "film.mp4": "a".repeat(30_000) });
+  owner.save({ "site/film.mp4": "b".repeat(30_000) });
+  assertStringIncludes((await owner.run("sync ~/site/")).output, "to take back the rest: ring restore www/ --at");
+}, { server: { bytesMax: 50_000 } });
+
 testAsOwner("a key undoes its own deploy by its ID, and nothing else", async (owner) => {
   const ci = await owner.addKey({ name: "ci", read: [], write: ["www/"] });
   const other = await owner.addKey({ name: "other", read: [], write: ["www/"] });
