@@ -223,8 +223,9 @@ export class Remote {
    * Uses another server from now on if the server lacks files or versions: it cannot answer requests about older
    * versions then. Stays with that server if no other one answers.
    */
-  async useStandIn(): Promise<void> {
+  async useStandIn({ onlyIfFull = false } = {}): Promise<void> {
     const status = await this.status();
+    if (onlyIfFull && !status.readOnly) return;
     const addresses = standInsOf(status);
     this.#lacksStandIn = needsStandIn(status) && addresses.length === 0;
     if (addresses.length === 0) return;

@@ -147,7 +147,8 @@ function commandJson({ from, until, ...command }: LoggedCommand): Record<string,
 
 /** Lists the versions of a file, the newest first, with deletions and those under earlier names. */
 async function showVersions(context: CommandContext, name: string): Promise<Outcome> {
-  await context.useStandIn();
+  // Users ask a new server for versions to see whether it has them, before they switch off the old one.
+  await context.useStandIn({ onlyIfFull: true });
   return await context.ask(async (client) => {
     const own = await Array.fromAsync(client.versions(name));
     const earlier = own.some(movedFrom) ? await client.earlierVersions(name) : [];
