@@ -6,14 +6,14 @@
  * stay withdrawn.
  */
 import type { Drift, Files } from "../../../files/backend.ts";
+import type { PastFiles } from "../../../files/history/history.ts";
 import { haveSameContent } from "../../../files/history/past_steps.ts";
 import { commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { foldersOf, isInternalFile } from "../../../protocol/records/name.ts";
 import { deployDepthOf, isMirrorCommand, originOf } from "../../../protocol/records/origin.ts";
-import { type FileRecord, pageRecordsMax } from "../../../ring/file_record.ts";
+import type { FileRecord } from "../../../ring/file_record.ts";
 import { type Stamp, stampMillis } from "../../../ring/stamp.ts";
 import { Turns } from "../../../runtime/turn.ts";
-import type { ScanOptions } from "../../../storage/store.ts";
 import type { Driver } from "../../driver/driver.ts";
 
 /** A preview, as far as its drift depends on it. */
@@ -66,10 +66,13 @@ export class PreviewDrift {
   async #compare(version: number | undefined): Promise<Drift> {
     const { folder, own } = this.#preview;
     const names = version === undefined ? undefined : this.#driver.changedSince(version);
+    await this.#past.whenReady();
     const isDeployed = await this.#preview.isDeployedSince();
     const turns = new Turns();
     let hasMoved = false;
-    for (const record of names === undefined ? this.#scan() : names.flatMap((name) => this.#driver.look(name) ?? [])) {
+    for (
+      const record of names === undefined ? this.#scan() : names.flatMap((name) => this.#past.versions(name)[0] ?? [])
+    ) {
       if (turns.isOver) await turns.share();
       const { name, stamp } = record;
       if (!name.normalize().startsWith(folder) || own.has(name.normalize()) || isInternalFile(name)) continue;
@@ -83,12 +86,12 @@ export class PreviewDrift {
     return this.#drift;
   }
 
+  /** The newest record of each file. After `ring gc`, the deletion of a file is only among its versions. */
   *#scan(): Generator<FileRecord, void, void> {
     for (let after: string | undefined = ""; after !== undefined;) {
-      const query: ScanOptions = { prefix: this.#preview.folder, after, limit: pageRecordsMax, tombstones: true };
-      const page = this.#driver.read((store) => store.scan(query));
-      yield* page;
-      after = page.at(-1)?.name;
+      const { files, next }: PastFiles = this.#past.filesAfter({ prefix: this.#preview.folder, after });
+      yield* files.values().flatMap((records) => records.slice(0, 1));
+      after = next;
     }
   }
 

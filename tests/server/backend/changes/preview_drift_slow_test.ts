@@ -39,6 +39,7 @@ const outdating: Changes = {
   "a deploy that renames the logo": (owner) => deploy(owner, { "site/logo.svg": undefined, "site/new.svg": "logo" }),
   "a put": (owner) => owner.run("put ~/a --as www/a.css"),
   "a deletion": (owner) => owner.run("delete www/logo.svg"),
+  "a deletion and a gc": (owner) => owner.run("delete www/logo.svg").then(() => owner.run("gc")),
   "a purge": (owner) => owner.run("purge www/logo.svg --yes"),
   "a move": (owner) => owner.run("move www/logo.svg www/other.svg"),
 };
