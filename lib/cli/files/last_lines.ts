@@ -91,7 +91,7 @@ interface ChangedFiles {
   readonly deleted: readonly FileRecord[];
   /** Whether all files of these names are gone. */
   readonly isGone?: boolean;
-  /** The folder of a deploy, and whether it is a site with a start page. No undo reverts only a part of that. */
+  /** The folder of a deploy, and whether it is a site with a start page. Such a deploy is never undone in part. */
   readonly deploy?: { readonly folder: string; readonly isSite: boolean } | undefined;
 }
 

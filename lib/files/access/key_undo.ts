@@ -2,8 +2,8 @@
  * A key may undo its own deploy, so that CI can roll back.
  *
  * The owner's undo also brings back what only the owner can grant: links, and the permissions of files and folders. The
- * undo of a key does not. It stores the older versions like the lines of a backup, which every key may send. It only
- * need not upload their contents, which the key may read.
+ * undo of a key does not. It stores the older versions like the lines of a backup, which every key may send. The key
+ * may read those versions, so the server does not ask it to upload them.
  */
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";

@@ -4,7 +4,7 @@
  * A deploy writes only the files that differ, and its other files depend on those. So a later deploy may need a script
  * that it has never written, and an undo of the earlier one would delete that script.
  *
- * The undo of a deploy is a deploy, too. A restore of a folder counts only as a later one.
+ * The undo of a deploy counts as a deploy. The restore of a folder blocks earlier undos, but is undone file by file.
  */
 import { isForVisitors } from "../../protocol/internal_files/visited_folder.ts";
 import { commandKindOf, restoredFolderOf, undoneBy } from "../../protocol/records/command_kind.ts";
@@ -72,7 +72,7 @@ export class SiteDeploys {
     return undefined;
   }
 
-  /** Whether a later command has deployed files of a site. One of an inner folder is another site, unless both have a file. */
+  /** Whether a later deploy has changed a site. The deploy of an inner folder counts only for files that both wrote. */
   async #hasChanged(later: DatedCommand, { id, folder }: SiteDeploy): Promise<boolean> {
     const other = restoredFolderOf(later)?.normalize() ?? await this.#findFolder(later);
     if (other === undefined || !(folder.startsWith(other) || other.startsWith(folder))) return false;

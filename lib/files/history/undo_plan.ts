@@ -140,7 +140,7 @@ export class UndoPlanner {
       const hasStartPage = look(deploy.folder + indexName) !== undefined;
       return hasStartPage ? refused(410, lostVersionsText(deploy, { names: lost, key })) : page;
     }
-    // A purged file stays away, like one whose name others have taken. The other files need not wait for them.
+    // Skips the files that were purged, or whose names a folder has taken. Otherwise they would block the other steps.
     const steps = page.steps.map(({ item, replaces, ...step }): PlannedStep =>
       step.lost || (step.to && step.sha256) ? { item, replaces, changed: true } : { item, replaces, ...step }
     );

@@ -1,5 +1,5 @@
 /**
- * The drift of a preview: how the live site has changed below it.
+ * The drift of a preview: the changes of the live site since the preview was made.
  *
  * A preview stores only the files that differ from the live site, and takes the others from there. If one of those
  * changes, the preview is a mixture that nobody has built. The ring keeps no old live files for it: a withdrawn file must
