@@ -26,7 +26,7 @@ import { readNames } from "../flags/ring_names.ts";
 import { findExisting, printPlanned } from "./dry_run.ts";
 import { isFolder } from "./get.ts";
 import { printLastLines, stillSentText } from "./last_lines.ts";
-import { expandNames, type RemoteFile } from "./list.ts";
+import { expandNames, type RemoteFile, warnIfPartial } from "./list.ts";
 import { Tally } from "./tally.ts";
 
 /** `ring delete`. */
@@ -81,6 +81,7 @@ export async function deleteFiles(
     // A file that is named twice is deleted once.
     return { files: [...new Map(found.map((file) => [file.name, file])).values()], marked, status };
   });
+  const partial = status && warnIfPartial(context, status, names.filter(isFolderName));
   if (dryRun) {
     const existing = await context.ask((client) => findExisting(client, files, tally));
     const steps = existing.map(({ name }): Deletion => ({ type: "delete", name }));
@@ -88,7 +89,7 @@ export async function deleteFiles(
     const verdict = reportVerdict(context, await judge(context, steps, { mode: "together", status }));
     return {
       exitCode: tally.exitCodeFor(existing.length + tally.failures.length),
-      json: { ...planned, ...verdict, files: tally.files },
+      json: { ...planned, ...verdict, ...partial, files: tally.files },
     };
   }
   if (!yes && files.length > 0 && status !== undefined) assertIntended(status, files);
@@ -123,7 +124,7 @@ export async function deleteFiles(
     if (files.length === 0) { for (const name of folders) context.print(`deleted ${name}`); }
   }
   return await printLastLines(context, {
-    outcome: { exitCode: tally.exitCodeFor(tally.files.length), json: { files: tally.files } },
+    outcome: { exitCode: tally.exitCodeFor(tally.files.length), json: { files: tally.files, ...partial } },
     names,
     isGone: true,
     hasChanged: deleted.size > 0,

@@ -4,6 +4,7 @@ import type { Download, GetOptions, RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { PatchError, piecedBytesMin } from "../../protocol/pieces.ts";
 import { isFolderName, nameError, quotePath, quoteText } from "../../protocol/records/name.ts";
+import type { StatusAnswer } from "../../protocol/requests.ts";
 import { releasesWithout } from "../../ring/abilities.ts";
 import { countText } from "../../runtime/counts.ts";
 import { findDiskRules, pathOn, separatePaths } from "../../sync/folder/disk_paths.ts";
@@ -29,7 +30,7 @@ import { readNames } from "../flags/ring_names.ts";
 import { resolveTime } from "../history/command_time.ts";
 import { writeOutput } from "../output.ts";
 import { findExisting, printPlanned } from "./dry_run.ts";
-import { expandNames, isInPrivatePart, type RemoteFile, warnIfPartial } from "./list.ts";
+import { expandNames, isInPrivatePart, type RemoteFile, unlessPartial, warnIfPartial } from "./list.ts";
 import { Tally } from "./tally.ts";
 
 /** The path that discards a file. Deno does not open it. */
@@ -127,8 +128,10 @@ function getOnce(
         const text = `Cannot get ${quoteText(name)}: it is a folder; use ring get ${name}/ -o FOLDER`;
         throw new RingError("notFound", text, { cause: error });
       }
-      const explained = await withWhereabouts(client, { name, error });
-      throw explained === error ? await withSiteHint(client, { name, error }) : explained;
+      if (!(error instanceof RingError && error.kind === "notFound")) throw error;
+      const status = await client.status();
+      const explained = await withWhereabouts(client, { name, error: unlessPartial(status, { name, error }) });
+      throw explained === error ? await withSiteHint(client, { name, error, status }) : explained;
     });
     if (dryRun) {
       // Ends the download.
@@ -217,8 +220,8 @@ export async function getFiles(
       at: time,
       places,
       privacy: status,
-      fail: (file, error) => tally.fail(file, error),
-    });
+      fail: (file, error) => tally.fail(file, unlessPartial(status, { ...file, error })),
+    }).catch((error) => Promise.reject(unlessPartial(status, { name: names[0] ?? "", error })));
     return { time, found, status, legacyCount: time === undefined ? await countLegacyObjects(client, names) : 0 };
   });
   const count = found.length + tally.failures.length;
@@ -242,7 +245,7 @@ export async function getFiles(
     got: files.map(({ path }) => path),
     from: names.length === 1 ? names.find(isFolderName)?.replace(/^\/$/, "") : undefined,
   });
-  const bytes = await saveFiles(context, files, { folder, time, tally });
+  const bytes = await saveFiles(context, files, { folder, time, tally, status });
   const left = count - tally.files.length;
   if (left > 0) {
     const missing = countText(left, ["file is", "files are"]);
@@ -269,7 +272,12 @@ export async function getFiles(
 async function saveFiles(
   context: CommandContext,
   files: readonly RemoteFile[],
-  { folder, time, tally }: { readonly folder: string; readonly time: number | undefined; readonly tally: Tally },
+  { folder, time, tally, status }: {
+    readonly folder: string;
+    readonly time: number | undefined;
+    readonly tally: Tally;
+    readonly status: StatusAnswer;
+  },
 ): Promise<number> {
   const totalBytes = files.reduce((sum, { record }) => sum + (record?.size ?? 0), 0);
   const progress = context.progress("get", { totalBytes, totalFiles: files.length });
@@ -298,7 +306,7 @@ async function saveFiles(
       const output = join(folder, path);
       count++;
       try {
-        if (result.type === "failed") throw result.error;
+        if (result.type === "failed") throw unlessPartial(status, { name, error: result.error });
         const { size, sha256, modified } = result.answer;
         // With the same date, a later sync sees at once that the file has not changed.
         if (modified !== undefined) Deno.utimeSync(result.path, new Date(), new Date(modified));
@@ -332,9 +340,10 @@ export async function isFolder(
 }
 
 /** Adds a hint to the error for a missing name, if the site's folder has that file. */
-async function withSiteHint(client: RingClient, { name, error }: { name: string; error: unknown }): Promise<unknown> {
-  if (!(error instanceof RingError && error.kind === "notFound")) return error;
-  const { site } = await client.status();
+async function withSiteHint(
+  client: RingClient,
+  { name, error, status: { site } }: { name: string; error: RingError; status: StatusAnswer },
+): Promise<RingError> {
   if (site === undefined || nameError(site + name) !== undefined || !await findRecord(client, site + name)) {
     return error;
   }

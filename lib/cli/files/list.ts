@@ -23,6 +23,9 @@ import { readPrefix } from "../flags/ring_names.ts";
 /** The width of a size, such as `1.23 kB`. */
 const sizeColumns = 7;
 
+/** The end of a message about a server that {@linkcode mayLack} files. */
+export const partialText = "the server lacks files that only a server which is off has. See: ring status";
+
 /** `ring list`. */
 export const listCommand: Command<ListOptions> = {
   argument: { value: "[PREFIX]", optional: true, existing: true, isInRing: true },
@@ -95,11 +98,24 @@ function listFiles(
 
 /** Says that a list of these places may lack files. Returns the field for `--json`. */
 export function warnIfPartial(context: CommandContext, status: StatusAnswer, places: readonly string[]): JsonFields {
-  const { isPartial, site, lacksSite, published = [], mounts = [] } = status;
+  if (!places.some((place) => mayLack(status, place))) return {};
+  context.warn(`This may be incomplete: ${partialText}`);
+  return { isPartial: true };
+}
+
+/** Whether a server may lack a file of this name, or in this folder, without knowing its name. */
+export function mayLack(status: StatusAnswer, place: string): boolean {
+  const { isPartial = false, site, lacksSite, published = [], mounts = [] } = status;
   const complete = [...mounts, ...site === undefined || lacksSite ? [] : published];
-  if (!isPartial || places.every((place) => complete.some((folder) => place.startsWith(folder)))) return {};
-  context.warn("This may be incomplete: the server lacks files that only a server which is off has. See: ring status");
-  return { isPartial };
+  return isPartial && !complete.some((folder) => place.startsWith(folder));
+}
+
+/** Replaces the error for a missing name if the server cannot know that it is missing. Returns others as they are. */
+export function unlessPartial(status: StatusAnswer, { name, error }: { name: string; error: unknown }): unknown {
+  if (!(error instanceof RingError && error.kind === "notFound" && mayLack(status, name))) return error;
+  return new RingError("unavailable", `Cannot tell whether ${quoteText(name)} exists: ${partialText}`, {
+    cause: error,
+  });
 }
 
 /** A line of a list: the size, the date in local time, and the name. */

@@ -31,6 +31,7 @@ import { dryRunFlag, flagsWithDefaults } from "../flags/common_flags.ts";
 import type { FlagValue } from "../flags/flag_value.ts";
 import { readRingFolders } from "../flags/ring_names.ts";
 import { type PlannedStep, printPlanned } from "./dry_run.ts";
+import { mayLack, partialText } from "./list.ts";
 import { Tally } from "./tally.ts";
 
 /** `ring move`. */
@@ -99,6 +100,10 @@ export async function moveFiles(
   const { status, records, marked } = await context.ask(async (client) => {
     const status = await client.status();
     const isFolder = isFolderName(from);
+    // The other files would stay behind, and an older content could replace a newer one.
+    if (isFolder && mayLack(status, from)) {
+      throw new RingError("unavailable", `Cannot move ${quoteText(from)} as a whole: ${partialText}`);
+    }
     const records = isFolder ? await collectFiles(client.list(from)) : [await findRecord(client, from) ?? []].flat();
     const marked = isFolder ? await listMarked(client, { folder: from, mounts: status.mounts }) : [];
     if (records.length + marked.length === 0) {
