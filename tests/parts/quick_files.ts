@@ -370,5 +370,6 @@ await loadPart({
   "tests/web/shares_test.ts": () => import("../web/shares_test.ts"),
   "tests/web/side_test.ts": () => import("../web/side_test.ts"),
   "tests/web/site_test.ts": () => import("../web/site_test.ts"),
+  "tests/web/unknown_names_test.ts": () => import("../web/unknown_names_test.ts"),
   "tests/web/uploads_test.ts": () => import("../web/uploads_test.ts"),
 });

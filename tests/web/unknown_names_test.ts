@@ -1,6 +1,6 @@
 /** A server that lacks files, and does not know their names: no front end takes a part of a folder for all of it. */
-import { assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { RingError } from "../../lib/client/ring_error.ts";
+import { assertEquals, assertMatch } from "@std/assert";
+import { describeFailure } from "../../lib/cli/failure.ts";
 import { OwnState } from "../../lib/server/backend/own_state.ts";
 import { testAsOwner, testWithoutSite } from "../cli/owner.ts";
 import { atPage, fill, visit } from "../server/access/site_ring.ts";
@@ -59,7 +59,7 @@ testWithoutSite("with unknown names, the pages of --listing warn browsers, and r
 testAsOwner("with unknown names, commands do not call a file missing, or a part a folder", async (owner) => {
   await fill(owner, { "docs/a.txt": "a", "old/b.txt": "b" });
   using _ = withUnknownNames();
-  const kindOf = async (line: string) => (await assertRejects(() => owner.run(line), RingError)).kind;
+  const kindOf = (line: string) => owner.run(line).catch((error) => describeFailure(error).kind);
   for (const line of ["get docs/none.txt", "get none/ -o ~/got", "move docs/ new/"]) {
     assertEquals(await kindOf(line), "unavailable", line);
   }
