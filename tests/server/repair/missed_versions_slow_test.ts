@@ -129,6 +129,26 @@ Deno.test({
 });
 
 Deno.test({
+  name: "a server does not leave safely with the only copy of the file that was deleted last",
+  ...needs("net", "read", "write"),
+  fn: async () => {
+    await using ring = await Ring.start();
+    using wire = await ring.connect();
+    await wire.put("photo", bytesOf(large));
+    await wire.ask({ type: "DELETE", item: "photo" });
+    const previous = ring.server().address;
+    ring.servers.push(await startServer({ ip, port: 0, previous, bytesMax: large / 2 }));
+    await untilAlive(previous, 2);
+    const answer = await eventually(async () => {
+      const answer = await wire.ask({ type: "LEAVE", safely: true });
+      return !(answer.type === "ERROR" && answer.busy) && answer;
+    });
+    assert(answer.type === "ERROR" && answer.status === 409, JSON.stringify(answer));
+    assertMatch(answer.error, /^Only this server has older versions of files/);
+  },
+});
+
+Deno.test({
   name: "a server whose connection fails continues to fetch versions where it was interrupted",
   ...needs("net", "read", "write"),
   fn: async () => {
