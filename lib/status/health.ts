@@ -302,6 +302,7 @@ function findReportedProblems(about: Answered, { servers, now }: HealthFacts): F
         all: servers.length,
         protectedBytes,
         reserveBytes: condition?.siteReserveBytes,
+        freeBytes: room?.freeBytes,
       }),
     });
   } else if (room !== undefined && isLittle(room, bytes)) {

@@ -127,12 +127,13 @@ function spaceSteps(protectedBytes: number): readonly string[] {
 }
 
 export function full(
-  { name, withSpace, all, protectedBytes, reserveBytes = 0 }: {
+  { name, withSpace, all, protectedBytes, reserveBytes = 0, freeBytes = Infinity }: {
     name: string;
     withSpace: number;
     all: number;
     protectedBytes: number;
     reserveBytes?: number | undefined;
+    freeBytes?: number | undefined;
   },
 ): Words {
   const risk = withSpace === 0
@@ -140,11 +141,13 @@ export function full(
     : `New files are on ${countText(withSpace, "server")} instead of ${all} until there is room.`;
   const steps = [...spaceSteps(protectedBytes), "If it has reached its `--max-files`, raise that limit"];
   if (reserveBytes === 0) return { title: `${name} is full, and takes no new files`, risk, steps };
+  const [left, whole] = [formatSize(Math.min(freeBytes, reserveBytes)), formatSize(reserveBytes)];
+  const reserve = left === whole
+    ? `It keeps ${whole} in reserve for deploys of the site.`
+    : `Its reserve for deploys of the site has ${left} of ${whole} left.`;
   return {
     title: `${name} is full, and takes no copies of new private files`,
-    risk: `${withSpace === 0 ? "" : `${risk} `}It keeps ${
-      formatSize(reserveBytes)
-    } in reserve for deploys of the site.`,
+    risk: withSpace === 0 ? reserve : `${risk} ${reserve}`,
     steps: [...spaceSteps(protectedBytes), "Or let private files use the reserve: `--site-reserve 0`"],
   };
 }

@@ -46,6 +46,8 @@ export const statusRequests = {
     withCommands: readTrue,
     /** The ID of the server that asks, if its own commands have changed. */
     askBack: readId,
+    /** From a server that waits to leave: about how many bytes of its files the receiver lacks. */
+    leavesBytes: readCount,
   }),
 };
 

@@ -1,4 +1,5 @@
 /** Notes the files for which this server had no disk space, and tells the core whether the server is full. */
+import { isStagedByMirror } from "../../ring/file_record.ts";
 import type { RecordWrite } from "../../ring/step.ts";
 import type { Store } from "../../storage/store.ts";
 import type { Driver } from "./driver.ts";
@@ -31,14 +32,23 @@ export class OwnSpace {
   /** Notes that there was no space for a file that others may have, so that STATUS shows why this server lacks it. */
   noteLack({ record, body }: RecordWrite): void {
     if (this.#driver.node.isFirstFile(record.name)) this.#driver.dueBodies.keep(record, body);
-    if (this.#withoutSpace.size < namesWithoutSpaceMax) this.#withoutSpace.add(record.name);
     this.unstoredWrites++;
+    if (isStagedByMirror(record)) return this.report();
+    if (this.#withoutSpace.size < namesWithoutSpaceMax) this.#withoutSpace.add(record.name);
     this.report(true);
   }
 
   /** Notes that a record has found space. The server may stay behind for another reason, such as a lost file. */
   noteSpace(name: string): void {
     this.#withoutSpace.delete(name);
+  }
+
+  /** Lets the copies of a leaving server's files use the reserve, if that makes space for all of these `bytes`. */
+  takeOver(bytes: number): void {
+    if (!this.#driver.reserve.openFor(bytes) || !this.#driver.reserve.isHoldingBack) return;
+    // A server that is not full any more pulls again at once.
+    this.#withoutSpace.clear();
+    this.report();
   }
 
   /** Tells the core when the disk is full, and when it is not any more. */

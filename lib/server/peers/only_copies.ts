@@ -2,7 +2,8 @@
  * Only copies: says whether a server that is asked to leave has current files that no other live server has.
  *
  * Another server has them all if it is alive, or has compared its files with this one. Otherwise this server stays while
- * one of the others makes progress, and refuses to leave when none does.
+ * one of the others makes progress, and refuses to leave when none does. If all of them are full, it asks one to use its
+ * reserve for the site.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { ErrorAnswer, StatusAnswer } from "../../protocol/requests.ts";
@@ -55,6 +56,8 @@ export class OnlyCopies {
   readonly #options: OnlyCopiesOptions;
   /** The wait of a command that repeats its request. Times are those of `performance.now()`. */
   #wait: { readonly mark: string; readonly movedAt: number; readonly answeredAt: number } | undefined;
+  /** Whether all others were full at some time of this wait. A server is not full while it uses its reserve. */
+  #needsReserve = false;
 
   constructor(options: OnlyCopiesOptions) {
     this.#options = options;
@@ -64,6 +67,7 @@ export class OnlyCopies {
   async findLoss(): Promise<ErrorAnswer | undefined> {
     const began = performance.now();
     const wait = this.#wait && began - this.#wait.answeredAt < 3 * repeatMs ? this.#wait : undefined;
+    this.#needsReserve &&= wait !== undefined;
     let gap = await this.#findGap();
     while (gap !== undefined && wait === undefined && performance.now() < began + patienceMs) {
       await delay(lookMs);
@@ -93,16 +97,24 @@ export class OnlyCopies {
     const own = this.#options.status();
     const counts = statuses.map((status) => countLacking(status, own));
     const files = Math.min(...counts);
-    const best = own.members.find(({ id }) => id === others[counts.indexOf(files)]?.id);
+    const index = counts.indexOf(files);
+    const best = own.members.find(({ id }) => id === others[index]?.id);
     if (files === 0 || best === undefined) return undefined;
     const isFull = statuses.every((status) => status?.readOnly);
+    this.#needsReserve ||= isFull;
+    if (this.#needsReserve) {
+      await this.#ask(best, { leavesBytes: Math.max(0, own.bytes - (statuses[index]?.bytes ?? 0)) });
+    }
     // A full server fetches files for its visitors, too.
     const mark = `${statuses.map((status) => status?.files)} ${isFull ? "" : `${files} ${this.#options.sentChunks()}`}`;
     return { server: nameOf(best), files, isFull, mark };
   }
 
-  async #ask({ id, address }: Member): Promise<StatusAnswer | undefined> {
-    const answer = await this.#options.dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax })
+  async #ask(
+    { id, address }: Member,
+    fields: { readonly leavesBytes?: number } = {},
+  ): Promise<StatusAnswer | undefined> {
+    const answer = await this.#options.dialler.ask(address, { type: "STATUS", ...fields }, { stallMs: answerMsMax })
       .catch((error) => log.debug(() => `Cannot ask ${address} for its status: ${String(error)}`));
     return answer?.type === "STATUS" && answer.id === id ? answer : undefined;
   }

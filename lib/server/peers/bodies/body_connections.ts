@@ -33,6 +33,7 @@ export class BodyConnection implements Disposable {
   readonly #onEnd: (connection: BodyConnection) => void;
   #next: Promise<Received | undefined>;
   #isAsked = false;
+  #isAnswered = false;
 
   /** `onEnd` is called when it is disposed of. */
   constructor(
@@ -60,6 +61,12 @@ export class BodyConnection implements Disposable {
     return this.receive();
   }
 
+  /** Shortens the timeout for the current use, also for an answer that is awaited already. */
+  limitStall(milliseconds: number): void {
+    this.connection.stallMs = milliseconds;
+    if (this.#isAsked && !this.#isAnswered) this.connection.expectAnswer();
+  }
+
   /** Prepares the connection for the next use. */
   reset(): void {
     this.connection.stallMs = stallMs;
@@ -74,8 +81,10 @@ export class BodyConnection implements Disposable {
 
   #listen(): Promise<Received | undefined> {
     const next = this.connection.receive();
+    this.#isAnswered = false;
     // A frame without a request means that the other side refuses the body, or stops.
     const closeUnlessAsked = () => {
+      this.#isAnswered = true;
       if (!this.#isAsked) this.connection.close();
     };
     next.then(closeUnlessAsked, closeUnlessAsked);

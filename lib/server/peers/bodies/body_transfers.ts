@@ -256,6 +256,18 @@ export class BodyTransfers {
     return outcome;
   }
 
+  /** Deletes the body that was sent ahead of a refused record. One that still arrives is passed on first. */
+  discard(record: FileRecord): void {
+    const { store } = this.#options;
+    store.discardBody(record);
+    for (const { upload, received } of this.#arrivals.values()) {
+      if (upload.visited.length === 0 || upload.size !== record.size) continue;
+      received.then(({ sha256 }) => sha256 === record.sha256 && store.discardBody(record)).catch((error) => {
+        log.debug(() => `cannot discard a body: ${String(error)}`);
+      });
+    }
+  }
+
   /** Opens a body at another server, to read it from there; `undefined` if that is not possible. */
   open(address: Address, record: FileRecord): Promise<BodyReader | undefined> {
     return openRemoteBody(record, { address, connections: this.#connections });
@@ -264,6 +276,7 @@ export class BodyTransfers {
   /** Handles a new circle: waits less for uploads from servers that are no longer live, and drops their parts. */
   handleCircle(live: readonly Member[]): void {
     this.#partialBodies.handleCircle(live);
+    this.#fetches.handleCircle(live);
     for (const arrival of this.#arrivals.values()) this.#limitStall(arrival);
     this.#prepareNext();
   }

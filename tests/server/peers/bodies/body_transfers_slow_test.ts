@@ -1,4 +1,4 @@
-import { assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Member } from "../../../../lib/ring/membership/member.ts";
 import { BodyTransfers } from "../../../../lib/server/peers/bodies/body_transfers.ts";
 import { Dialler } from "../../../../lib/server/peers/dialler.ts";
@@ -8,7 +8,7 @@ import { bytesOf, sha256Of } from "../../../storage/sample.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { needs } from "../../../support/permission.ts";
 import { TestClock } from "../../../support/test_clock.ts";
-import { type Behaviour, FakeSource } from "../../fake_source.ts";
+import { type Behaviour, FakeSource, fetchAnswer } from "../../fake_source.ts";
 
 const net = needs("net");
 
@@ -259,5 +259,48 @@ Deno.test({
     const arrival = started.wait("two");
     started.transfers.close();
     await arrival;
+  },
+});
+
+for (const sentBytes of [0, 100_000]) {
+  Deno.test({
+    name: `a fetch ends when its source is dead, after ${sentBytes} bytes`,
+    ...net,
+    fn: async () => {
+      const asked = Promise.withResolvers<void>();
+      await using started = start(async (connection) => {
+        await connection.nextFetch();
+        if (sentBytes > 0) await connection.send(fetchAnswer(record.sha256, large), large.subarray(0, sentBytes));
+        asked.resolve();
+        await connection.untilClosed();
+      }, { isAlone: true });
+      const { transfers, next, next: { address } } = started;
+      const source: Member = { id: creator, incarnation: 1, status: "alive", address, position: "8" };
+      const fetch = () => transfers.fetch({ record, sources: [address] }, () => {});
+      transfers.handleCircle([source]);
+      const fetched = fetch();
+      await asked.promise;
+      const diedAt = performance.now();
+      transfers.handleCircle([]);
+      // The second fetch is that of another visitor, who has waited for the first.
+      assertEquals([await fetched, await fetch(), next.connections], ["missing", "missing", 1]);
+      assert(performance.now() - diedAt < 6000, "the fetch has waited for its usual timeout");
+    },
+  });
+}
+
+Deno.test({
+  name: "a body whose record was refused is discarded when it has arrived",
+  ...net,
+  fn: async () => {
+    await using started = start();
+    const discarded: boolean[] = [];
+    started.store.discardBody = ({ sha256 }) => void discarded.push(started.store.hasBody(sha256));
+    const { promise: half, resolve: goOn } = Promise.withResolvers<void>();
+    const received = started.transfers.receive(inHalves(half), { name: "one", size: large.length, visited: [creator] });
+    started.transfers.discard(record);
+    goOn();
+    await received;
+    assertEquals(discarded, [false, true]);
   },
 });
