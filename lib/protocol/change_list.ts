@@ -22,7 +22,7 @@
  */
 import { addressLengthMax } from "../ring/address.ts";
 import { type FileRecord, nameBytesMax } from "../ring/file_record.ts";
-import type { DueView } from "../ring/repair/due_records.ts";
+import type { KnownRecords } from "../ring/repair/known_records.ts";
 import { BoundedMap } from "../runtime/bounded_map.ts";
 import {
   emptyOr,
@@ -332,7 +332,7 @@ export function hasChanged(
  */
 export function hasChangedWithDue(
   stored: FileRecord | undefined,
-  { due, ...options }: Parameters<typeof hasChanged>[1] & { readonly due: DueView | undefined },
+  { due, ...options }: Parameters<typeof hasChanged>[1] & { readonly due: KnownRecords | undefined },
 ): boolean {
   const { name } = options.file;
   if (!due?.has(name)) return hasChanged(stored, options);

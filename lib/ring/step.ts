@@ -12,6 +12,7 @@ import type { Member, MemberId } from "./membership/member.ts";
 import type { MemberMessage, Within } from "./message.ts";
 import type { SavedCompleteness } from "./repair/completeness.ts";
 import type { SavedDue } from "./repair/due_records.ts";
+import type { SavedPrivateDue } from "./repair/private_due.ts";
 import type { Stamp } from "./stamp.ts";
 
 /** The time of a step. */
@@ -110,7 +111,7 @@ export interface ListCheck {
   readonly changed: readonly string[];
   /** All names in the list; absent if it cannot be read here yet. */
   readonly names?: ReadonlySet<string>;
-  /** For a `check` with `refused`: the records of first files in that change that are newer than the store's. */
+  /** For a `check` with `refused`: the records in that change that are newer than the store's. */
   readonly records?: readonly FileRecord[];
 }
 
@@ -147,6 +148,12 @@ export type Input =
   | { readonly type: "deployed" }
   /** These due files are new, and all servers that had their bodies are forgotten. */
   | { readonly type: "abandon"; readonly names: readonly string[] }
+  /** A stored change has these names, which may be private due files (`repair/private_due.ts`). */
+  | { readonly type: "reviewDue"; readonly names: readonly string[] }
+  /** The owner has given up the private due files. */
+  | { readonly type: "giveUpDue" }
+  /** The host needs a `log` with all private due records. */
+  | { readonly type: "rewriteDue" }
   | MessageInput
   /**
    * The messages to `address` that are not answered yet may be lost. `refused`: the host runs and refuses connections,
@@ -224,6 +231,8 @@ export interface Elsewhere {
 export type Effect =
   /** Make this server's own state and its list durable, before any effect after this one. */
   | ({ readonly type: "save" } & SavedRing)
+  /** Make changes of the private due records durable, as far as there is space, before any effect after this one. */
+  | ({ readonly type: "log" } & SavedPrivateDue)
   /** Make a record durable if it is newer than the existing one; answered by `written`. */
   | { readonly type: "write"; readonly token: Token; readonly write: RecordWrite }
   /** Read the record of a name; answered by `looked`. */
@@ -313,6 +322,8 @@ export interface SavedRing {
 export interface StoredRing extends Omit<SavedRing, "stampCeiling"> {
   /** The highest stamp of any record, or the ceiling if that is higher; `stampZero` at the first start. */
   readonly highestStamp: Stamp;
+  /** The result of all effects `log`. */
+  readonly privateDue?: SavedPrivateDue;
 }
 
 /** The numbers of files in a store. Without them, a server notices fewer of the files that it lacks. */

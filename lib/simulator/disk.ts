@@ -15,7 +15,8 @@ import { createHash } from "node:crypto";
 import type { EffectOf, ResultOf } from "../ring/effects.ts";
 import { changeName, emptySha256, type FileRecord } from "../ring/file_record.ts";
 import type { MemberId } from "../ring/membership/member.ts";
-import { type DueEntry, mergeDue } from "../ring/repair/due_records.ts";
+import { type DueEntry, mergeDue } from "../ring/repair/due_set.ts";
+import type { SavedPrivateDue } from "../ring/repair/private_due.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
 import type { PlaceRange, RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../ring/step.ts";
 import { BodyCleaner } from "../storage/body.ts";
@@ -47,6 +48,8 @@ export class Disk {
     compare: (options) => this.#records.compare(options),
   };
   readonly #due = new Map<string, DueEntry>();
+  readonly #privateDue = new Map<string, DueEntry>();
+  #log: Omit<SavedPrivateDue, "entries"> | undefined;
   readonly #bodies = new Map<string, Uint8Array>();
   readonly #cleaner = new BodyCleaner({
     isNeeded: (sha256) => this.#records.needsBody(sha256),
@@ -106,7 +109,15 @@ export class Disk {
   load(): StoredRing {
     const { stampCeiling, ...saved } = this.#ring;
     const due = this.#due.size > 0 && { due: { entries: [...this.#due.values()], omittedAt: [] } };
-    return { ...saved, ...due, highestStamp: higherStamp(stampCeiling, this.highestStamp) };
+    const log = this.#log && { privateDue: { ...this.#log, entries: [...this.#privateDue.values()] } };
+    return { ...saved, ...due, ...log, highestStamp: higherStamp(stampCeiling, this.highestStamp) };
+  }
+
+  /** Saves the private due records. Unlike a `save`, this makes no other record durable. */
+  log({ entries, areAll, holders, named, incarnation }: SavedPrivateDue): void {
+    if (areAll) this.#privateDue.clear();
+    mergeDue(this.#privateDue, entries);
+    this.#log = areAll && entries.length === 0 ? undefined : { holders, named, incarnation };
   }
 
   save({ due, ...ring }: SavedRing): void {

@@ -16,6 +16,8 @@ import type { MemberMessage } from "../ring/message.ts";
 import type { NodeOptions } from "../ring/node.ts";
 import type { CompletenessReport } from "../ring/repair/completeness.ts";
 import type { DueView } from "../ring/repair/due_records.ts";
+import type { KnownRecords } from "../ring/repair/known_records.ts";
+import type { PrivateDueView } from "../ring/repair/private_due.ts";
 import type {
   Effect,
   FileRequest,
@@ -64,6 +66,8 @@ export interface Core {
   /** Absent if the core makes no such claim. */
   completenessAt?(now: Now): CompletenessReport;
   readonly due?: DueView;
+  readonly privateDue?: PrivateDueView;
+  readonly known?: KnownRecords;
   knowsNewestAt?(name: string, now: Now): boolean;
 }
 
@@ -166,7 +170,8 @@ export class Process implements Endpoint {
       },
     });
     this.#core = this.#guard(() => world.createCore(nodeOptions));
-    this.#overlay = this.#core.due && new DueOverlay(disk.compared, this.#core.due);
+    const { due, privateDue, known } = this.#core;
+    this.#overlay = due && privateDue && known && new DueOverlay(disk.compared, { due, privateDue, known });
   }
 
   /** Every member that the core knows, in the order of the circle from this server on. */
@@ -440,10 +445,18 @@ export class Process implements Endpoint {
     return {
       handle: (input) => this.#enqueue(input),
       save: (ring) => this.#save(ring),
+      log: (due) => {
+        this.#log(() => `log ${due.entries.map(({ name }) => `"${name}"`).join(" ")}`);
+        this.#options.server.disk.log(due);
+      },
       write: (write, then) => {
         const { world, server } = this.#options;
         world.checks.onWrite(server, write);
-        this.#writer.write(write, then);
+        this.#writer.write(write, (result) => {
+          const names = write.record.name === changeName ? this.#core.privateDue?.names ?? [] : [];
+          if (names.length > 0) this.#enqueue({ type: "reviewDue", names });
+          then(result);
+        });
       },
       look: (item) => {
         const { world, server } = this.#options;
@@ -451,9 +464,9 @@ export class Process implements Endpoint {
         return server.disk.look(item);
       },
       check: (what, then) => {
-        const [{ world, server: { disk } }, { refused }] = [this.#options, what];
-        if (refused !== undefined) return then(readRefused(disk, { refused, places: world.firstPlaces }));
-        this.#writer.afterWrites(() => then(checkList(disk, { ...what, due: this.#core.due })));
+        const [{ disk }, { refused }] = [this.#options.server, what];
+        if (refused !== undefined) return then(readRefused(disk, refused));
+        this.#writer.afterWrites(() => then(checkList(disk, { ...what, due: this.#core.known })));
       },
       digests: () => this.#options.server.disk.digests,
       pageDigests: (range) => this.#options.server.disk.pageDigests(range, this.#overlay?.listed),

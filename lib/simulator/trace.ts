@@ -111,6 +111,9 @@ export class Trace {
       case "moving":
         return `moving ${input.token}`;
       case "abandon":
+      case "reviewDue":
+      case "giveUpDue":
+      case "rewriteDue":
       case "deployed":
       case "start":
       case "wake":

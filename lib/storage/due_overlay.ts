@@ -1,6 +1,8 @@
-/** Reads a store as if it had the due records of its server (`lib/ring/repair/due_records.ts`). */
+/** Reads a store as if it had the due records of its server (`lib/ring/repair/due_set.ts`). */
 import type { FileRecord } from "../ring/file_record.ts";
 import type { DueView } from "../ring/repair/due_records.ts";
+import type { KnownRecords } from "../ring/repair/known_records.ts";
+import type { PrivateDueView } from "../ring/repair/private_due.ts";
 import type { ComparedStore } from "./compared_pages.ts";
 import { SortedNames } from "./sorted_list.ts";
 import type { ScanOptions } from "./store.ts";
@@ -9,27 +11,49 @@ import { compareName } from "./store_rules.ts";
 /** The most records that are read at a time. */
 const pageRecordsMax = 1000;
 
-/** The method that says which due records count. */
-type Choice = "newest" | "newestConfirmed";
+/** The due records of a node. */
+export interface DueViews {
+  readonly due: DueView;
+  readonly privateDue: PrivateDueView;
+  readonly known: KnownRecords;
+}
+
+/** Returns the record of a name that counts; `own` is that of the disk. */
+type Choice = (name: string, own: FileRecord | undefined) => FileRecord | undefined;
+
+type NameRange = Pick<ScanOptions, "prefix" | "after">;
 
 /** The records of one store, and the due ones. */
 export class DueOverlay {
   readonly #store: ComparedStore;
-  readonly #due: DueView;
+  readonly #node: DueViews;
   /** A cache, valid while `due.version` is `version`. It may have names that were stored since. */
   #sorted = { version: -1, names: new SortedNames() };
+  /** The private due names. They are too many to sort them at each change. */
+  readonly #private: SortedNames;
 
-  constructor(store: ComparedStore, due: DueView) {
+  constructor(store: ComparedStore, node: DueViews) {
     this.#store = store;
-    this.#due = due;
+    this.#node = node;
+    this.#private = new SortedNames(node.privateDue.names);
   }
 
-  /** The store as it is listed to other servers: with the confirmed records. */
+  /** Call this after each step of the node. */
+  noteStep(): void {
+    const { privateDue } = this.#node;
+    for (const name of privateDue.touched) {
+      const isSorted = this.#private.from(name).next().value === name;
+      if (privateDue.has(name) && !isSorted) this.#private.add(name);
+      else if (!privateDue.has(name) && isSorted) this.#private.remove(name);
+    }
+  }
+
+  /** The store as it is listed to other servers: with the confirmed records of the site. */
   get listed(): ComparedStore {
-    const [store, due] = [this.#store, this.#due];
+    const [store, due] = [this.#store, this.#node.due];
     return due.isEmpty ? store : {
       look: (name) => due.newestConfirmed(name, store.look(name)),
-      scan: (options) => this.scan(options, "newestConfirmed"),
+      scan: (options) => this.scan(options, (name, own) => due.newestConfirmed(name, own)),
       // The digests of the buckets lack the due records, so they do not show that two lists are equal.
       digests: () => "",
       compare: (options) => store.compare(options),
@@ -37,10 +61,10 @@ export class DueOverlay {
   }
 
   /** As `Store.scan`. */
-  scan(options: ScanOptions, choice: Choice = "newest"): FileRecord[] {
+  scan(options: ScanOptions, choose: Choice = (name, own) => this.#node.known.newest(name, own)): FileRecord[] {
     const found: FileRecord[] = [];
     for (const [name, own] of this.#merge(options)) {
-      const record = this.#due[choice](name, own);
+      const record = choose(name, own);
       if (record === undefined || (record.deleted && !options.tombstones)) continue;
       if (found.push(record) === options.limit) break;
     }
@@ -70,12 +94,29 @@ export class DueOverlay {
   }
 
   /** The due names with a prefix and after a name, in their order. */
-  *namesIn({ prefix = "", after = "" }: Pick<ScanOptions, "prefix" | "after">): Generator<string, void> {
-    const { version } = this.#due;
-    if (this.#sorted.version !== version) this.#sorted = { version, names: new SortedNames(this.#due.names) };
-    for (const name of this.#sorted.names.from(compareName(after, prefix) > 0 ? after : prefix)) {
-      if (!name.startsWith(prefix)) return;
-      if (name !== after) yield name;
+  *namesIn(range: NameRange): Generator<string, void> {
+    const { version } = this.#node.due;
+    if (this.#sorted.version !== version) this.#sorted = { version, names: new SortedNames(this.#node.due.names) };
+    const site = namesIn(this.#sorted.names, range);
+    let next = site.next();
+    for (const name of this.privateNamesIn(range)) {
+      for (; !next.done && compareName(next.value, name) <= 0; next = site.next()) {
+        if (next.value !== name) yield next.value;
+      }
+      yield name;
     }
+    for (; !next.done; next = site.next()) yield next.value;
+  }
+
+  /** The same for the private due names alone. */
+  privateNamesIn(range: NameRange): Generator<string, void> {
+    return namesIn(this.#private, range);
+  }
+}
+
+function* namesIn(names: SortedNames, { prefix = "", after = "" }: NameRange): Generator<string, void> {
+  for (const name of names.from(compareName(after, prefix) > 0 ? after : prefix)) {
+    if (!name.startsWith(prefix)) return;
+    if (name !== after) yield name;
   }
 }

@@ -1,7 +1,7 @@
 /** The files in which a server saves its due records on a full disk. */
 import { assert, assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
-import type { DueEntry } from "../../lib/ring/repair/due_records.ts";
+import type { DueEntry } from "../../lib/ring/repair/due_set.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
 import { DueSpace, logBytes } from "../../lib/storage/disk/due_space.ts";
 import { idOf, memberOf, recordOf, sha256 } from "../ring/sample.ts";

@@ -8,8 +8,9 @@
  *    member's files it is known to lack (`Peer.lacking`). It has compared after a pull without a failure, or if their
  *    digests are equal. A pull also brings the facts of its source: so a member that has been dead for long is no doubt
  *    while one server has stayed up.
- *    A file that it lacks is *unknown*, unless it is internal, or due. Its lists leave unknown files
- *    out. It counts these files, and does not know their names. It assumes that a greater count includes a smaller one.
+ *    A file that it lacks is *unknown*, unless it is internal, or due in the site: other servers get only the number of
+ *    these files. If this server has their names (`lack_names.ts`), its private due records limit that number. Otherwise
+ *    its lists leave them out, and it assumes that a greater count includes a smaller one.
  * 2. Up to which stamp tombstones were dropped. A later file of which it has no record was not deleted.
  * 3. Until a new server has pulled the first files (`first_files.ts`) for the first time: the members that have them.
  *
@@ -92,11 +93,10 @@ export class Completeness {
 
   /** The facts for a STATUS. `isCurrent` says whether this server may answer from its store. */
   report({ isCurrent }: { readonly isCurrent: boolean }): CompletenessReport {
-    const { self, membership, peers, due } = this.#parts;
-    const uncompared = membership.all.filter(({ id, status }) => {
-      const { lacking, refusedUnknown } = peers.of(id);
-      return id !== self && lacking !== undefined && (lacking + refusedUnknown > 0 || status !== "forgotten");
-    }).map(({ id }) => id);
+    const { self, membership, peers, due, privateDue } = this.#parts;
+    const uncompared = membership.all.filter(({ id, status }) =>
+      id !== self && peers.of(id).lacking !== undefined && (status !== "forgotten" || this.#lackOf(id).files > 0)
+    ).map(({ id }) => id);
     const { lacks = [] } = this.#lasting;
     const canAsk = !isCurrent &&
       membership.others.some(({ id, status }) => status === "alive" && !peers.of(id).isPartial);
@@ -105,10 +105,15 @@ export class Completeness {
       isComplete: isCurrent && uncompared.length === 0 && due.confirmedCount === 0,
       uncompared,
       // The members mostly have the same files.
-      lacking: Math.max(due.confirmedCount, ...lacks.map(({ files }) => files)),
+      lacking: Math.max(due.confirmedCount + privateDue.confirmedCount, ...lacks.map(({ files }) => files)),
       ...(onlyAt.length > 0 && { onlyAt }),
       collectedUpTo: this.#collectedUpTo,
     };
+  }
+
+  /** The members that are gone, and have unknown files. */
+  get goneHolders(): readonly GoneHolder[] {
+    return this.#goneHoldersOf(this.#lasting.lacks ?? []);
   }
 
   #goneHoldersOf(lacks: readonly Lack[]): readonly GoneHolder[] {
@@ -148,7 +153,7 @@ export class Completeness {
 
   /**
    * Records how many files of a member this server lacks. A lower count means that files were fetched or deleted. That
-   * also lowers the counts for the other members, because the files of a dead member cannot be counted again.
+   * also lowers the counts without names for the other members, as the files of a dead member cannot be counted again.
    */
   noteLack(lack: Lack): void {
     const { peers } = this.#parts;
@@ -159,17 +164,30 @@ export class Completeness {
     if (after >= before || isPartial) return;
     const shrink = (count: number) => Math.min(count, after + Math.max(0, count - before));
     for (const [id, peer] of peers.all) {
-      if (id === lack.id || peer.lacking === undefined) continue;
+      if (id === lack.id || peer.lacking === undefined || peer.isNamed) continue;
       peer.lacking -= peer.lackingUnknown - shrink(peer.lackingUnknown);
       [peer.lackingUnknown, peer.refusedUnknown] = [shrink(peer.lackingUnknown), shrink(peer.refusedUnknown)];
-      this.#noteChange(id);
+      this.noteChange(id);
     }
   }
 
   #setLack(lack: Lack): void {
     const peer = this.#parts.peers.of(lack.id);
     [peer.lacking, peer.lackingUnknown] = [lack.files, unknownOf(lack)];
-    this.#noteChange(lack.id);
+    this.noteChange(lack.id);
+  }
+
+  /** Lowers the counts of a member to the number of due files, if these are all that this server lacks. */
+  recount(id: MemberId): void {
+    const peer = this.#parts.peers.of(id);
+    if (peer.lacking !== undefined) peer.lacking -= peer.lackingUnknown - this.#limit(id, peer.lackingUnknown);
+    peer.lackingUnknown = this.#limit(id, peer.lackingUnknown);
+    peer.refusedUnknown = this.#limit(id, peer.refusedUnknown);
+  }
+
+  #limit(id: MemberId, unknown: number): number {
+    const { peers, privateDue } = this.#parts;
+    return peers.of(id).isNamed ? Math.min(unknown, privateDue.size) : unknown;
   }
 
   /** This server has refused so many more unknown files (`refused_writes.ts`). */
@@ -178,7 +196,7 @@ export class Completeness {
     for (const { id } of membership.others) {
       const peer = peers.of(id);
       peer.refusedUnknown = Math.max(0, peer.refusedUnknown + files);
-      this.#noteChange(id);
+      this.noteChange(id);
     }
   }
 
@@ -186,7 +204,7 @@ export class Completeness {
   noteCounted(id: MemberId): void {
     this.#parts.peers.of(id).refusedUnknown = 0;
     this.#parts.repair.refusedWrites.clear();
-    this.#noteChange(id);
+    this.noteChange(id);
   }
 
   /** This server has stored a due file, or a newer one in its place. */
@@ -194,12 +212,12 @@ export class Completeness {
     for (const [id, peer] of this.#parts.peers.all) {
       if (peer.lacking === undefined || peer.lacking <= peer.lackingUnknown) continue;
       peer.lacking--;
-      this.#noteChange(id);
+      this.noteChange(id);
     }
   }
 
   /** Saves a lack only when it has halved or doubled. */
-  #noteChange(id: MemberId): void {
+  noteChange(id: MemberId): void {
     const [saved = { id, files: 0 }, lack] = [this.#savedLacks.find((lack) => lack.id === id), this.#lackOf(id)];
     const differ = (a: number, b: number) => a > 2 * b || b > 2 * a;
     this.isUnsaved ||= differ(lack.files, saved.files) || differ(unknownOf(lack), unknownOf(saved));
@@ -209,7 +227,15 @@ export class Completeness {
   noteSource(id: MemberId, { lacks = [] }: SourceFacts): void {
     const holders = this.#goneHoldersOf(lacks).map((holder) => holder.id);
     this.#parts.peers.of(id).isPartial = holders.length > 0;
-    for (const lack of this.#sharedOf(lacks)) if (holders.includes(lack.id)) this.#setLack(lack);
+    for (const lack of this.#sharedOf(lacks)) if (holders.includes(lack.id)) this.#inherit(lack);
+  }
+
+  /** Takes over the count of a source. It has no names, unless this server has seen the same files itself. */
+  #inherit(lack: Lack): void {
+    const { lackNames, peers, privateDue } = this.#parts;
+    const { isListed, holdsDue } = peers.of(lack.id);
+    if (!isListed && unknownOf(lack) > (holdsDue ? privateDue.size : 0)) lackNames.loseNames(lack.id);
+    this.#setLack(lack);
   }
 
   /** Returns a source's counts of missing files, minus the files that the source could fetch from this server. */
@@ -221,16 +247,19 @@ export class Completeness {
 
   /** This server has everything that a member has. `facts` are those of the member before it sent its records. */
   noteCompared(id: MemberId, { compared = [], lacks = [], collectedUpTo = stampZero }: SourceFacts = {}): void {
-    const { peers, due, effects } = this.#parts;
+    const { peers, due, lackNames, effects } = this.#parts;
+    const begunAt = effects.now.monotonic;
     if (this.#isOpen(id)) this.noteLack({ id, files: 0 });
-    for (const other of [id, ...compared].filter((other) => this.#isOpen(other))) {
+    if (this.#isOpen(id) || !peers.of(id).isListed) lackNames.noteList(id, { newer: new Set(), compared, begunAt });
+    // The source has not compared with a member since that has listed the files which are still due here.
+    for (const other of [id, ...compared].filter((other) => this.#isOpen(other) && !peers.of(other).holdsDue)) {
       this.noteCounted(other);
       this.#setLack({ id: other, files: 0 });
       peers.of(other).lacking = undefined;
     }
-    for (const lack of this.#sharedOf(lacks)) this.#setLack(lack);
+    for (const lack of this.#sharedOf(lacks)) this.#inherit(lack);
     this.noteCollected(collectedUpTo);
-    due.noteList(id, { records: [], begunAt: effects.now.monotonic });
+    due.noteList(id, { records: [], begunAt });
   }
 
   /** Whether a member may have files that this server lacks. */
@@ -312,8 +341,9 @@ export class Completeness {
   }
 
   #lackOf(id: MemberId): Lack {
-    const { lacking = 0, lackingUnknown, refusedUnknown } = this.#parts.peers.of(id);
-    return lackOf(id, { files: lacking, unknown: Math.max(lackingUnknown, refusedUnknown) });
+    const { lacking = 0, lackingUnknown, refusedUnknown, holdsDue } = this.#parts.peers.of(id);
+    const files = lacking - lackingUnknown + this.#limit(id, lackingUnknown);
+    return lackOf(id, { files, unknown: this.#limit(id, Math.max(lackingUnknown, refusedUnknown, Number(holdsDue))) });
   }
 
   get #lasting(): SavedCompleteness {
@@ -337,6 +367,7 @@ function subtract(lack: Lack, other: Lack): Lack {
   return lackOf(lack.id, { files: lack.files - other.files, unknown: Math.max(0, unknownOf(lack) - unknownOf(other)) });
 }
 
-function unknownOf({ files, known = 0 }: Lack): number {
+/** How many files of a lack are neither internal nor due in the site. */
+export function unknownOf({ files, known = 0 }: Lack): number {
   return Math.max(0, files - known);
 }

@@ -1,10 +1,11 @@
 /**
- * Refused writes: counts the unknown files (`completeness.ts`) in the writes that this server could not store. A pull
- * would find them, too, but under a steady upload none may end for hours.
+ * Refused writes: makes the private files due (`private_due.ts`) in the writes that this server could not store, and
+ * counts them (`completeness.ts`). A pull would find them, too, but under a steady upload none may end for hours.
  */
-import { changeName, type FileRecord, internalFolder } from "../file_record.ts";
+import { changeName, internalFolder } from "../file_record.ts";
 import type { Parts } from "../parts.ts";
 import type { Stamp } from "../stamp.ts";
+import type { Unstored } from "./repair.ts";
 
 /** How many changes and refused writes are remembered. The outcome of a write comes within seconds. */
 const rememberedMax = 1024;
@@ -26,12 +27,24 @@ export class RefusedWrites {
     remember(this.#claimed, [list, names.values().reduce((count, name) => count + this.#countIn(name), 0)]);
   }
 
-  noteRefused({ name, stamp, sha256, deleted }: FileRecord): void {
+  noteRefused({ write, records, holders, settledAt = -Infinity }: Unstored): void {
+    const { lackNames, membership, privateDue, repair } = this.#parts;
+    const { name, stamp, sha256, deleted } = write;
+    const live = membership.others.map(({ id }) => id);
     const files = name === changeName ? this.#claimed.get(sha256) ?? 1 : deleted ? 0 : this.#countIn(name);
+    for (const id of live) {
+      if (records === undefined && files > 0) lackNames.loseNames(id);
+      else lackNames.noteContact(id);
+    }
     // A write may be sent again.
-    if (files === 0 || this.#counted.has(stamp)) return;
-    remember(this.#counted, [stamp, files]);
-    this.#parts.repair.completeness.addRefused(files);
+    if (files > 0 && !this.#counted.has(stamp)) {
+      remember(this.#counted, [stamp, files]);
+      repair.completeness.addRefused(files);
+    }
+    const due = records?.filter(({ name }) => this.#countIn(name) > 0) ?? [];
+    lackNames.add(due, holders === "confirmed" ? { holders: live } : { holders, settledAt });
+    // A newer record may have been stored meanwhile.
+    privateDue.review(due.map(({ name }) => name));
   }
 
   /** No server has stored this write, so no file of it is lacking. */

@@ -5,6 +5,7 @@
  */
 import { isLive, type Member, type MemberId } from "../membership/member.ts";
 import type { Parts } from "../parts.ts";
+import type { CompleteList } from "./lack_names.ts";
 import { pageTimeoutMs, Pull } from "./pull.ts";
 
 /** How long a server that could not catch up waits at most before it tries again, in milliseconds. */
@@ -23,6 +24,8 @@ export class Round {
   #mustStartOver = false;
   /** The monotonic time by which the missed writes are settled on all other servers. */
   #settledAt = -Infinity;
+  /** The same without the writes whose records are due. */
+  #unknownSettledAt = -Infinity;
   /** Whether this server has pulled from a member that has every file. */
   #hasAll = false;
   #hasFailed = false;
@@ -68,10 +71,11 @@ export class Round {
     );
   }
 
-  /** Requires a pull from every member, from `settledAt` (monotonic) on. */
-  require(settledAt: number): void {
+  /** Requires a pull from every member, from `settledAt` (monotonic) on. `isKnown` says that the missed write is due. */
+  require(settledAt: number, { isKnown = false } = {}): void {
     this.#mustStartOver = true;
     this.#settledAt = Math.max(this.#settledAt, settledAt);
+    if (!isKnown) this.#unknownSettledAt = Math.max(this.#unknownSettledAt, settledAt);
   }
 
   /** Requires a new pull from one member. */
@@ -93,8 +97,9 @@ export class Round {
     const now = this.#parts.effects.now.monotonic;
     if (this.isPulling || this.isPaused || this.#parts.ownDelays.hasBacklog) return false;
     // The server that has sent the missed write is running, even if it is gone in this server's list.
-    if (this.#settledAt > now) {
-      this.#restartAt = this.#settledAt;
+    const settledAt = this.#parts.membership.others.length === 0 ? this.#unknownSettledAt : this.#settledAt;
+    if (settledAt > now) {
+      this.#restartAt = settledAt;
       return false;
     }
     const missing = this.#missingSources();
@@ -147,6 +152,11 @@ export class Round {
     this.pull?.wake();
   }
 
+  /** A pull has listed all private files of its source. */
+  handleListEnd(source: MemberId, list: CompleteList): void {
+    if (!this.#mustStartOver) this.#parts.lackNames.noteList(source, list);
+  }
+
   /** A pull has brought everything that its source has, or its source does not answer. */
   handlePullEnd(pull: Pull, reason: "complete" | "silent"): void {
     const { source, begunIn, hasFailed, isPartial, facts } = pull;
@@ -182,9 +192,12 @@ export class Round {
    * again.
    */
   #noticeLosses(): void {
-    const { others } = this.#parts.membership;
+    const { lackNames, membership: { others }, peers } = this.#parts;
     if (others === this.#others) return;
     const live = new Set(others.map(({ id }) => id));
+    if (this.#others.some(({ id }) => !live.has(id) && !peers.of(id).isListed)) {
+      for (const id of live) lackNames.noteLapse(id);
+    }
     const isLost = this.#others.some(({ id }) => !live.has(id) && this.#results.get(id) !== "complete");
     this.#others = others;
     if (isLost) {
@@ -222,10 +235,15 @@ export class Round {
     });
   }
 
-  /** The member to pull from next: the nearest before this server that has everything, or else the nearest. */
+  /**
+   * The member to pull from next: the nearest before this server that has everything, or else the nearest. Those that
+   * have listed come last: a full server takes long to refuse all their files again.
+   */
   #nextSource(missing: readonly Member[]): Member | undefined {
     const untried = [...missing].reverse().filter(({ id }) => !this.#results.has(id));
-    return untried.find((member) => member.status === "alive") ?? untried[0];
+    const unlisted = untried.filter(({ id }) => !this.#parts.peers.of(id).isListed);
+    const first = unlisted.length > 0 && !this.isFirst && !this.#parts.privateDue.isEmpty ? unlisted : untried;
+    return first.find((member) => member.status === "alive") ?? first[0];
   }
 
   /** The end of the wait for each member whose records are needed, and that the list still shows as gone. */

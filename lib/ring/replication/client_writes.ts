@@ -41,7 +41,7 @@ export class ClientWrites {
   /** Deletes a file for a client: writes a tombstone, if any server has the file. */
   delete(ask: Extract<FileRequest, { type: "DELETE" }>, answer: Answer): void {
     const { item, replaces, skipsQuorum } = ask;
-    const { conditionalWrites, reads, clock, effects } = this.#parts;
+    const { conditionalWrites, privateDue, reads, clock, effects } = this.#parts;
     const tombstone: Draft = {
       record: { name: item, sha256: "", size: 0, contentType: "", deleted: true, ...this.#moreOf(ask) },
       skipsQuorum,
@@ -51,11 +51,12 @@ export class ClientWrites {
       answer(200, describeStored(result));
     };
     if (replaces !== undefined) return conditionalWrites.begin(tombstone, replaces, then);
-    effects.look(item, (own) => {
+    effects.look(item, (stored) => {
+      const own = privateDue.newest(item, stored);
       if (own !== undefined && own.deleted !== true) {
         return this.#observeNewest(item, answer, () => this.#parts.writes.begin(tombstone, then));
       }
-      reads.lookUp(item, own, (search) => {
+      reads.lookUp(item, stored, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
         const record = search.find?.record;
         if (record === undefined || record.deleted === true) return answerNotFound(answer);

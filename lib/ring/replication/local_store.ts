@@ -38,8 +38,8 @@ export type StoreResult = {
 } | {
   readonly status: "failed";
   readonly reason: "full" | "bodyMissing";
-  /** The first files of the write; absent if it is a change whose list cannot be read. */
-  readonly firstFiles?: readonly FileRecord[];
+  /** The records of the write; absent if it is a change whose list cannot be read. */
+  readonly records?: readonly FileRecord[];
 };
 
 type Then = (result: StoreResult) => void;
@@ -80,17 +80,21 @@ export class LocalStore {
     return newest;
   }
 
-  /** Reads the newest confirmed record of a name. If a change is being stored, waits for it: it may have this name. */
+  /**
+   * Reads the newest confirmed record of a name. If a change is being stored, waits for it: it may have this name. A lone
+   * server cannot learn the outcome of a private write, so that counts, too.
+   */
   look(name: string, then: (record: FileRecord | undefined) => void): void {
-    const { due, effects } = this.#parts;
+    const { known, membership, privateDue, effects } = this.#parts;
+    const withOpen = (own?: FileRecord) => membership.others.length === 0 ? privateDue.newest(name, own) : own;
     const isChanging = [...this.#jobs].some(({ record }) => record.name === changeName);
     if (isChanging) this.#looks.push({ name, then });
-    else effects.look(name, (own) => then(due.newestConfirmed(name, own)));
+    else effects.look(name, (own) => then(known.newestConfirmed(name, withOpen(own))));
   }
 
   /** Makes a record and its body durable on this server, unless a newer record is there. */
   store(job: StoreJob, then: Then): void {
-    const { clock, due, firstFiles, effects } = this.#parts;
+    const { clock, due, firstFiles, privateDue, effects } = this.#parts;
     const { record, record: { name, stamp } } = job;
     this.#jobs.add(job);
     clock.observe(stamp);
@@ -103,20 +107,20 @@ export class LocalStore {
       then(result);
     };
     this.#write(job, (result) => {
-      if (result.status === "failed") return this.#readFirstFiles(job, (found) => end({ ...result, ...found }));
+      if (result.status === "failed") return this.#readRecords(job, (found) => end({ ...result, ...found }));
+      if (name !== changeName) privateDue.noteStored(record);
       if (name !== changeName) due.noteStored(record);
       else if (firstFiles.areIn(record)) due.review();
       end(result);
     });
   }
 
-  /** Finds the first files in a write that could not be stored. */
-  #readFirstFiles({ record }: StoreJob, then: (found: { firstFiles?: readonly FileRecord[] }) => void): void {
-    const { firstFiles, membership, effects } = this.#parts;
-    if (!firstFiles.areIn(record)) return then({ firstFiles: [] });
-    if (record.name !== changeName) return then({ firstFiles: [record] });
+  /** Finds the records in a write that could not be stored. */
+  #readRecords({ record }: StoreJob, then: (found: { records?: readonly FileRecord[] }) => void): void {
+    const { membership, effects } = this.#parts;
+    if (record.name !== changeName) return then({ records: [record] });
     const [list, sources] = [{ sha256: record.sha256, size: record.size }, membership.others.map((one) => one.address)];
-    effects.check({ list, sources, refused: record }, ({ records }) => then(records ? { firstFiles: records } : {}));
+    effects.check({ list, sources, refused: record }, ({ records }) => then(records ? { records } : {}));
   }
 
   /** Ends the fetches that are not wanted any more. Those of first files go on, as the next pull needs them. */

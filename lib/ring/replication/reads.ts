@@ -70,11 +70,11 @@ export class Reads {
   get(ask: GetRequest, answer: Answer): void {
     const { item, bodyLost, asksAll, isLookUp } = ask;
     if (isLookUp) return this.#getRecord(item, answer);
-    const { due, firstFiles, effects } = this.#parts;
+    const { known, firstFiles, effects } = this.#parts;
     effects.look(item, (own) => {
-      const known = due.newestConfirmed(item, own);
-      const isCurrent = known !== undefined && firstFiles.knowsNewest(item) && !due.isUnconfirmed(item);
-      if (isCurrent && known !== own && asksAll !== true) return this.#answerWithDue(known, answer);
+      const newest = known.newestConfirmed(item, own);
+      const isCurrent = newest !== undefined && firstFiles.knowsNewest(item) && !known.isUnconfirmed(item);
+      if (isCurrent && newest !== own && asksAll !== true) return this.#answerWithDue(newest, answer);
       if (isCurrent && bodyLost !== true && asksAll !== true) return answerWith(own, answer);
       this.lookUp(item, own, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
@@ -98,10 +98,10 @@ export class Reads {
   }
 
   #answerWithFound(found: Found, { ask, answer }: { readonly ask: GetRequest; readonly answer: Answer }): void {
-    const { self, membership, due, fileRecovery, firstFiles, repair, writes } = this.#parts;
+    const { self, membership, known, fileRecovery, firstFiles, repair, writes } = this.#parts;
     const { item, own, find } = found;
     const isUnlisted = this.#noteFound(found);
-    const newest = due.newest(item, find?.record);
+    const newest = known.newest(item, find?.record);
     if (newest !== undefined && newest !== find?.record) return this.#answerWithDue(newest, answer);
     if (find === undefined) return answerNotFound(answer);
     const { record, holder } = find;
@@ -110,7 +110,7 @@ export class Reads {
       // Otherwise a client that asks another server next might not find it there.
       const { digest } = membership;
       return writes.sendAgain(record, () => {
-        if (membership.digest === digest && !due.has(item)) return answerWith(record, answer);
+        if (membership.digest === digest && !known.has(item)) return answerWith(record, answer);
         // A server that was declared dead may have returned meanwhile, with a newer record.
         this.get(ask, answer);
       });
@@ -133,12 +133,14 @@ export class Reads {
   }
 
   #answerWithDue(record: FileRecord, answer: Answer): void {
-    const { self, due, dueFetches } = this.#parts;
+    const { self, due, dueFetches, fileRecovery, known } = this.#parts;
     if (record.deleted === true) return answerNotFound(answer);
     // No server may store a write that was refused everywhere.
-    const isPassedOn = due.isUnconfirmed(record.name, record.stamp) || record.size > awaitedBytesMax;
+    const isPassedOn = known.isUnconfirmed(record.name, record.stamp) || record.size > awaitedBytesMax;
     if (isPassedOn) return this.#passOn({ record, holder: self }, answer);
-    dueFetches.fetchNow(record, (fetched) => answerWithFetched(fetched, answer));
+    const then = (fetched: FetchedFile) => answerWithFetched(fetched, answer);
+    if (due.has(record.name)) dueFetches.fetchNow(record, then);
+    else fileRecovery.fetch({ record, holder: self }, then);
   }
 
   /** Answers with a file of another server, without storing it. */
@@ -148,13 +150,13 @@ export class Reads {
 
   /** Answers with the newest record of all servers; with status 404 if that is a tombstone, or if there is none. */
   #getRecord(item: string, answer: Answer): void {
-    const { due, effects } = this.#parts;
+    const { known, effects } = this.#parts;
     effects.look(item, (own) => {
       this.search(item, own, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
         this.#lookAgain({ item, own, find: search.find }, (found) => {
           this.#noteFound(found);
-          const record = due.newest(item, found.find?.record);
+          const record = known.newest(item, found.find?.record);
           if (record === undefined) return answerNotFound(answer);
           answer(record.deleted ? 404 : 200, { stamp: record.stamp }, { record, sources: [] });
         });
@@ -178,8 +180,8 @@ export class Reads {
 
   /** Searches all servers for the newest record of a name; this one has `own`. */
   search(item: string, own: FileRecord | undefined, then: Then): void {
-    const { self, due } = this.#parts;
-    const record = due.newestConfirmed(item, own);
+    const { self, known } = this.#parts;
+    const record = known.newestConfirmed(item, own);
     const found = record && { record, holder: self };
     this.#find({ type: "FIND", item, ...(found && { found }) }, then);
   }
@@ -220,9 +222,9 @@ export class Reads {
 
   /** Adds this server's record to the FIND of another server, if it is newer, and passes the FIND on. */
   handleFind(circle: Circle, command: FindCommand): void {
-    const { self, circles, due, effects } = this.#parts;
+    const { self, circles, known, effects } = this.#parts;
     effects.look(command.item, (stored) => {
-      const own = due.newestConfirmed(command.item, stored);
+      const own = known.newestConfirmed(command.item, stored);
       const isNewer = own !== undefined && (command.found === undefined || own.stamp > command.found.record.stamp);
       const errand = isNewer ? { ...command, found: { record: own, holder: self } } : command;
       circles.visitAndPass(circle, { type: "FORWARD", errand });

@@ -112,7 +112,7 @@ export class ReceivedWrites {
       localStore.store({ record, body, sources, upload, kind, isSpare, onMoving }, (result) => {
         if (result.status === "failed") {
           const isCutOff = result.reason === "bodyMissing" && this.#isCutOff(record, circle);
-          failures.push({ write: record, records: isCutOff ? [] : result.firstFiles });
+          failures.push({ write: record, records: isCutOff ? [] : result.records });
         }
         if (--open > 0) return;
         received.status = failures.length > 0 ? "failed" : "stored";

@@ -1,6 +1,6 @@
 /** The state of this server, as its front ends ask for it. The driver and the core have the facts. */
 import type { LinkState, ServerState, Serving } from "../../files/backend.ts";
-import { lookForms } from "../../files/file_request.ts";
+import { lookForms, searchedForms } from "../../files/file_request.ts";
 import { isDismissedAt } from "../../files/internal_files.ts";
 import { redirectsName } from "../../files/site/redirects.ts";
 import { headersName, indexName, isInternalFile } from "../../protocol/records/name.ts";
@@ -62,6 +62,7 @@ export class OwnState implements ServerState, Serving {
     const { freshness, freshness: { completeness }, node } = this.#driver;
     if (completeness.onlyAt === undefined || !this.#backend.folderOf(name).hasRecords) return false;
     if (node.isFirstFile(name) && isListed(freshness.siteState)) return false;
+    if (completeness.onlyAt.every(({ id }) => node.knowsNamesAt(id))) return false;
     return !isLackAccepted(completeness, {
       members: node.members,
       isDismissed: (id) => isDismissedAt(this.#backend, id),
@@ -69,7 +70,17 @@ export class OwnState implements ServerState, Serving {
   }
 
   get dueRecords(): readonly FileRecord[] {
-    return this.#driver.node.due.records;
+    const { due, privateDue } = this.#driver.node;
+    return [...due.records, ...privateDue.records];
+  }
+
+  lacksContent(name: string): boolean {
+    const { known, node } = this.#driver;
+    return !node.privateDue.isEmpty && searchedForms(name).some((form) => known.lacksContent(form));
+  }
+
+  lackingIn(prefix: string, after?: string): Generator<string, void> {
+    return this.#driver.known.lackingIn(prefix, after);
   }
 
   get othersWithSite(): readonly Member[] {
@@ -92,7 +103,12 @@ export class OwnState implements ServerState, Serving {
   }
 
   get due(): ServerState["due"] {
-    return this.#driver.node.due;
+    const { due, known } = this.#driver.node;
+    return {
+      has: (name) => known.has(name),
+      hasUnconfirmed: due.hasUnconfirmed,
+      isUnconfirmed: (name, stamp) => due.isUnconfirmed(name, stamp),
+    };
   }
 
   lookConfirmed(name: string): FileRecord | undefined {

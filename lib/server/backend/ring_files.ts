@@ -170,10 +170,17 @@ export class RingFiles implements ServedFolder {
     return files.slice(0, limit);
   }
 
-  /** Lists files at another server; `undefined` if no server that has every file can be reached. */
+  /**
+   * Lists files at another server; `undefined` if no server that has every file can be reached. If all live servers are
+   * full, this one may still know all their names.
+   */
   async listElsewhere(query: ListQuery): Promise<readonly FileRecord[] | undefined> {
-    const [, ...others] = this.#options.driver.node.circle;
+    const { driver } = this.#options;
+    const [, ...others] = driver.node.circle;
     const sources = others.filter(({ status }) => status === "alive").slice(0, sourcesMax);
+    if (sources.length === 0 && driver.freshness.knowsAllNames && !isInternalFile(query.prefix ?? "")) {
+      return driver.read((store) => scanShown(store, query));
+    }
     for (const { address } of sources) {
       let connection: FrameConnection | undefined;
       try {

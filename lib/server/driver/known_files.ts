@@ -1,5 +1,5 @@
 /**
- * Known files: the store of a server as its readers see it, with its due records (`lib/ring/repair/due_records.ts`).
+ * Known files: the store of a server as its readers see it, with its due records (`lib/ring/repair/due_set.ts`).
  *
  * A due record replaces the stored one, which then counts as an older version. If its body is not here, readers treat it
  * as a file whose body is lost: they ask the core, which fetches it or answers 503.
@@ -30,7 +30,7 @@ export class KnownFiles {
     this.#node = node;
     this.#disk = store;
     this.#bodies = bodies;
-    this.#overlay = new DueOverlay(store, node.due);
+    this.#overlay = new DueOverlay(store, node);
     this.#withDue = withMembers(store, {
       look: (name) => this.newest(name, store.look(name)),
       scan: (options) => this.#overlay.scan(options),
@@ -48,7 +48,7 @@ export class KnownFiles {
 
   /** The store with the due records. */
   get store(): Store {
-    return this.#node.due.isEmpty ? this.#disk : this.#withDue;
+    return this.#node.known.isEmpty ? this.#disk : this.#withDue;
   }
 
   /** The records that other servers get in a list of first files. */
@@ -58,9 +58,9 @@ export class KnownFiles {
 
   /** The record of a name that counts; `stored` is that of the disk. */
   newest(name: string, stored: FileRecord | undefined): FileRecord | undefined {
-    const { due } = this.#node;
-    if (due.isEmpty) return stored;
-    const newest = due.newest(name, stored);
+    const { known } = this.#node;
+    if (known.isEmpty) return stored;
+    const newest = known.newest(name, stored);
     // The former certificate is still valid, and HTTPS must go on.
     const isUnusable = newest !== stored && name.startsWith(internalNames.certificates) && !this.#hasBody(newest);
     return isUnusable ? stored : newest;
@@ -68,13 +68,32 @@ export class KnownFiles {
 
   /** Whether a name is due, and the body of its record is not here. */
   lacksBody(name: string): boolean {
-    return this.#node.due.has(name) && !this.#hasBody(this.newest(name, this.#disk.look(name)));
+    return this.#node.known.has(name) && !this.#hasBody(this.newest(name, this.#disk.look(name)));
   }
 
   /** Whether this server answers 503 for a name: it lacks the body, and cannot get it now. */
   isUnserved(name: string): boolean {
     const hasFailed = this.#failed.list === this.#node.listDigest && this.#failed.names.has(name);
     return (hasFailed || this.#node.isOutOfReach(name)) && this.lacksBody(name);
+  }
+
+  /** See `ServerState.lacksContent`. */
+  lacksContent(name: string): boolean {
+    return this.#node.privateDue.has(name) && this.isUnserved(name);
+  }
+
+  /** See `ServerState.lackingIn`. */
+  *lackingIn(prefix: string, after = ""): Generator<string, void> {
+    const node = this.#node;
+    if (!node.hasPrivateDueOutOfReach) return;
+    for (const name of this.#overlay.privateNamesIn({ prefix, after })) {
+      if (node.isOutOfReach(name) && (node.known.isUnconfirmed(name) || this.lacksBody(name))) yield name;
+    }
+  }
+
+  /** Call this after each step of the core. */
+  noteStep(): void {
+    this.#overlay.noteStep();
   }
 
   /** Notes whether another server has sent a due file for which there is no space here. */

@@ -123,8 +123,9 @@ export class WaitingRequests {
   async #passOn(answer: FileAnswer, elsewhere: Elsewhere): Promise<Answered> {
     const { type, item } = answer;
     const { record } = elsewhere;
-    const isDue = this.#driver.node.due.has(item);
-    const body = (isDue ? this.#driver.read((store) => store.openBody(record.sha256)) : undefined) ??
+    const { due, known } = this.#driver.node;
+    const isDue = due.has(item);
+    const body = (known.has(item) ? this.#driver.read((store) => store.openBody(record.sha256)) : undefined) ??
       await this.#options.fetcher.open(elsewhere);
     if (isDue) this.#driver.known.notePassOn(item, { isSent: body !== undefined });
     if (isDue && body?.bytes) this.#driver.dueBodies.keep(record, body.bytes);

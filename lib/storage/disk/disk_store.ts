@@ -49,6 +49,7 @@ import { Gaps } from "../versions/version_gaps.ts";
 import { dropStep, isStaged, purgedBy, versionSpace } from "../versions/version_rules.ts";
 import { attempt, diskError, fullError, ifSpace } from "../system/disk_error.ts";
 import { DueSpace } from "./due_space.ts";
+import { PrivateDueLog } from "./private_due_log.ts";
 import { type OpenDatabase, StoreParts } from "./store_parts.ts";
 
 /** Keeps everything on disk. {@linkcode openDiskStore} creates it. */
@@ -59,6 +60,7 @@ export class DiskStore implements Store {
   readonly abandoned: AbandonedFiles;
   readonly compaction: Compaction;
   readonly dueSpace: DueSpace;
+  readonly dueLog: PrivateDueLog;
   onDamage: Store["onDamage"] = () => {};
   readonly #opened: DisposableStack;
   readonly #parts: StoreParts;
@@ -75,6 +77,7 @@ export class DiskStore implements Store {
     this.abandoned = parts.abandoned;
     this.compaction = parts.compaction;
     this.dueSpace = new DueSpace(directory);
+    this.dueLog = new PrivateDueLog(directory);
   }
 
   get isFull(): boolean {

@@ -5,7 +5,7 @@ import type { Page } from "../../../lib/ring/message.ts";
 import { stampZero } from "../../../lib/ring/stamp.ts";
 import { envelope, inRing, last, returning, Server } from "../harness.ts";
 import { idOf, memberOf, type Name, nameOf, recordOf } from "../sample.ts";
-import { compare, known, page, tell } from "./repair_harness.ts";
+import { compare, empty, known, page, tell } from "./repair_harness.ts";
 
 /** `complete`, or the members that the server has not compared with, and how many files it lacks. */
 function stateOf(server: Server): string {
@@ -143,7 +143,7 @@ Deno.test("the lack counts down during a pull, and stays if the source dies", ()
   server.held.add("digest");
   server.start();
   server.step({ type: "digested", token: last(server.jobs("digest")).token, digests: "", fileCount: 391 });
-  pageWith(server, "B", { fileCount: 600, records: [known(server, "a"), known(server, "b")], next: "b" });
+  pageWith(server, "B", { fileCount: 600, records: [empty(server, "a"), empty(server, "b")], next: "b" });
   assertEquals(stateOf(server), "B: 207");
   kill(server, "B");
   assertEquals(stateOf(restart(server)), "B: 207");

@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { type FileRecord, pageRecordsMax } from "../../../lib/ring/file_record.ts";
 import { windowBytes } from "../../../lib/ring/repair/due_fetches.ts";
-import { type DueEntry, mergeDue } from "../../../lib/ring/repair/due_records.ts";
+import { type DueEntry, mergeDue } from "../../../lib/ring/repair/due_set.ts";
 import { confirmMs } from "../../../lib/ring/repair/repair.ts";
 import { awaitedBytesMax } from "../../../lib/ring/replication/reads.ts";
 import { writeTimeoutMs } from "../../../lib/ring/replication/writes.ts";

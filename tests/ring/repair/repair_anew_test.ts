@@ -40,14 +40,20 @@ Deno.test("a server that missed a write does not pull before that write is settl
   assertEquals(server.sent("COMPARE").length, 1);
 });
 
-Deno.test("a server that missed a write is not alive before the write is settled, even if its sender is gone", () => {
+Deno.test("a server that missed an internal write is not alive before the write is settled, even if its sender is gone", () => {
   const server = returning(memberOf("C", { status: "dead" }));
   assertEquals(server.own?.status, "alive");
-  missWrite(server);
+  missWrite(server, 1, { name: "_ring/a" });
   server.advance(writeTimeoutMs - 1);
   assertEquals(server.own?.status, "joining");
   server.advance(1);
   assertEquals(server.own?.status, "alive");
+});
+
+Deno.test("a lone server is alive at once if the write that it has missed is due", () => {
+  const server = returning(memberOf("C", { status: "dead" }));
+  missWrite(server);
+  assertEquals([server.own?.status, server.node.privateDue.size], ["alive", 1]);
 });
 
 Deno.test("a server waits at most settleMsMax for a missed write, however large it is", () => {

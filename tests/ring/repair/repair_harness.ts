@@ -22,6 +22,13 @@ export function known(server: Server, name: string): FileRecord {
   return record;
 }
 
+/** An empty file. A pull stores it before its list is complete. */
+export function empty(server: Server, name: string): FileRecord {
+  const record = recordOf(name, "");
+  server.disk.bodies.add(record.sha256);
+  return record;
+}
+
 /** A member sends a CHECK with this digest of its files. */
 export function tell(server: Server, files: string, from: Name = "B"): void {
   server.hear({ type: "CHECK", ...envelope(from), sequence: 1, list: "", files, wall: server.now.wall });

@@ -6,7 +6,7 @@ import { pageTimeoutMs, pageTriesMax } from "../../../lib/ring/repair/pull.ts";
 import { restartMsMax } from "../../../lib/ring/repair/round.ts";
 import { envelope, last, returning } from "../harness.ts";
 import { report } from "../replication/replication_harness.ts";
-import { known, page } from "./repair_harness.ts";
+import { empty, known, page } from "./repair_harness.ts";
 import { addressOf, idOf, memberOf, putOf, recordOf, stampAt, tombstoneOf } from "../sample.ts";
 
 const joining = { status: "joining" } as const;
@@ -61,7 +61,7 @@ Deno.test("a joining server does not wait for silent members if another one has 
 Deno.test("all pages of a pull are requested with the digests from its beginning", () => {
   const server = returning(memberOf("B"));
   const { digests } = last(server.sent("COMPARE"));
-  page(server, "B", { records: [known(server, "a")], next: "a" });
+  page(server, "B", { records: [empty(server, "a")], next: "a" });
   assert(server.disk.digests !== digests);
   assertEquals(last(server.sent("COMPARE")).digests, digests);
 });
@@ -70,7 +70,7 @@ Deno.test("the next page is requested when half of the previous one is on disk",
   const server = returning(memberOf("B"));
   server.held.add("write");
   const names = Array.from({ length: pageRecordsMax }, (_, n) => `file ${n}`);
-  page(server, "B", { records: names.map((name) => known(server, name)), next: "more" });
+  page(server, "B", { records: names.map((name) => empty(server, name)), next: "more" });
   const jobs = server.jobs("write");
   for (const job of jobs.slice(0, pageRecordsMax / 2 - 1)) server.finish(job);
   assertEquals(server.receivers("COMPARE"), "B");
@@ -288,15 +288,27 @@ Deno.test("a server stays joining if no server has a body; it asks all members, 
   assertEquals(server.own?.status, "alive");
 });
 
-Deno.test("after a body that no server has, the next page is requested only 2 s later", () => {
+Deno.test("after an internal file whose body no server has, the next page is requested only 2 s later", () => {
   const server = returning(memberOf("B"));
   const names = Array.from({ length: pageRecordsMax }, (_, n) => `file ${n}`);
-  page(server, "B", { records: names.map((name) => recordOf(name, name)), next: "more" });
+  page(server, "B", { records: names.map((name) => recordOf(`_ring/${name}`, name)), next: "more" });
   for (const fetch of server.jobs("fetch")) server.fetched(fetch, false);
   server.advance(pageTimeoutMs - 1);
   assertEquals(server.sent("COMPARE").map(({ after }) => after), [""]);
   server.advance(1);
   assertEquals(server.sent("COMPARE").map(({ after }) => after), ["", "more"]);
+});
+
+Deno.test("after a private file whose body no server has, the next bodies are requested only 2 s later", () => {
+  const server = returning(memberOf("B"));
+  const names = Array.from({ length: pageRecordsMax }, (_, n) => `file ${n}`);
+  page(server, "B", { records: names.map((name) => recordOf(name, name)), next: "more" });
+  page(server, "B", { records: [recordOf("last", "last")] });
+  for (const fetch of server.jobs("fetch")) server.fetched(fetch, false);
+  server.advance(pageTimeoutMs - 1);
+  assertEquals(server.jobs("fetch"), []);
+  server.advance(1);
+  assertEquals(server.jobs("fetch").map(({ record }) => record.name), ["last"]);
 });
 
 Deno.test("waiting bodies are not fetched any more when the pull was interrupted", () => {
@@ -349,7 +361,7 @@ Deno.test("a full server does not wait for its next try once it has room", () =>
 Deno.test("compared counts the records that a joining server has compared", () => {
   const server = returning(memberOf("B"));
   assertEquals(server.node.compared, 0);
-  page(server, "B", { records: [known(server, "a"), known(server, "b")], next: "b" });
+  page(server, "B", { records: [empty(server, "a"), empty(server, "b")], next: "b" });
   assertEquals(server.node.compared, 2);
   page(server, "B");
   assertEquals(server.node.compared, undefined);

@@ -13,7 +13,13 @@ const sources = [addressOf("B"), addressOf("C")];
 class StoreHarness extends PartHarness {
   override readonly clock = new StampClock(idOf("A"), stampZero);
   readonly localStore = new LocalStore(
-    partsFrom({ effects: this.effects, clock: this.clock, firstFiles: this.firstFiles, due: this.due }),
+    partsFrom({
+      effects: this.effects,
+      clock: this.clock,
+      firstFiles: this.firstFiles,
+      due: this.due,
+      privateDue: this.privateDue,
+    }),
   );
   readonly results: StoreResult[] = [];
   readonly events: string[] = [];
@@ -58,7 +64,7 @@ const outcomes: readonly { rule: string; outcome: WriteOutcome; result: StoreRes
   {
     rule: "a full disk is a failure",
     outcome: { outcome: "full" },
-    result: { status: "failed", reason: "full", firstFiles: [] },
+    result: { status: "failed", reason: "full", records: [recordOf("a", "text")] },
   },
 ];
 
@@ -123,8 +129,8 @@ Deno.test("store() fails if no source has the body, or there is no source", () =
   harness.store(recordOf("b", "text"), { sources: [] });
   harness.written({ outcome: "bodyMissing" });
   assertEquals(harness.take("fetch"), []);
-  const failed: StoreResult = { status: "failed", reason: "bodyMissing", firstFiles: [] };
-  assertEquals(harness.results, [failed, failed]);
+  const failed = { status: "failed", reason: "bodyMissing" } as const;
+  assertEquals(harness.results, ["a", "b"].map((name) => ({ ...failed, records: [recordOf(name, "text")] })));
 });
 
 Deno.test("store() puts the clock above the stamp of the record", () => {
