@@ -36,6 +36,12 @@ export class InternalFiles {
     return (await this.read(name))?.text;
   }
 
+  /** The text of a file that a list has shown, unless it was deleted since. */
+  async textOf({ name, sha256 }: { name: string; sha256: string | undefined }): Promise<string | undefined> {
+    const reader = this.#backend.openBody(sha256);
+    return reader === undefined ? await this.fetch(name) : await textOf(reader);
+  }
+
   /** The files in a folder, by the rest of their names. */
   async list(prefix: string): Promise<ReadonlyMap<string, ClientFile>> {
     const files = await Array.fromAsync(walk(this.#backend, { prefix, limit: pageRecordsMax }));

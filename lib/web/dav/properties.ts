@@ -81,7 +81,8 @@ export async function notedProperties(resources: Resources, path: string): Promi
   return parseProperties(await resources.internal.text(internalNames.properties + path));
 }
 
-function parseProperties(text: string | undefined): Properties {
+/** The properties in the text of their internal file. */
+export function parseProperties(text: string | undefined): Properties {
   if (text === undefined) return new Map();
   const list: unknown = JSON.parse(text);
   if (!Array.isArray(list)) return new Map();
