@@ -166,10 +166,12 @@ function reportLack(
   context: CommandContext,
   { next, folder }: { readonly next: NextFiles; readonly folder: string },
 ): { readonly kept?: readonly string[]; readonly uncompared?: readonly string[] } {
-  const { address, members, completeness } = next.ring.status;
+  const { address, members, compared, completeness } = next.ring.status;
   const server = localAddressOf(address);
   const kept = next.kept.map(({ name }) => name).filter((name) => !isInternalFile(name));
+  // A server that is full or catching up has passed on the list of one that is alive.
   const uncompared = members.filter(({ id }) => completeness?.uncompared.includes(id))
+    .filter(({ status }) => compared === undefined || status !== "alive")
     .map(({ name, address }) => name ?? localAddressOf(address));
   if (uncompared.length > 0) {
     const lacking = lackOf(next);
