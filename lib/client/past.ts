@@ -77,7 +77,7 @@ export async function readKeptFrom(pipeline: Pipeline): Promise<number> {
 /** See `RingClient.versions`. */
 export async function* readVersions(
   pipeline: Pipeline,
-  query: { readonly item: string; readonly earlier?: true },
+  query: { readonly item: string; readonly earlier?: true; readonly anywhere?: true },
 ): AsyncGenerator<FileRecord, void, void> {
   let before: Stamp | undefined;
   do {
@@ -91,7 +91,7 @@ export async function* readVersions(
 
 /** See `RingClient.newestVersion`. */
 export async function readNewestVersion(pipeline: Pipeline, name: string): Promise<FileRecord | undefined> {
-  const request: ClientRequest = { type: "VERSIONS", item: name };
+  const request: ClientRequest = { type: "VERSIONS", item: name, anywhere: true };
   const answer = await pipeline.ask(request);
   if (answer.type !== "VERSIONS") throw refusal(answer, request);
   const { records: [newest], dropped = "" } = answer;

@@ -8,6 +8,7 @@ import { printable } from "../protocol/records/name.ts";
 import { shortenWhat } from "../protocol/records/origin.ts";
 import type { FileAnswer, InCommand, StatusAnswer, UnreachedServer } from "../protocol/requests.ts";
 import { describeUnreached } from "../protocol/unreached.ts";
+import { reachableAddresses } from "../protocol/wire/entrances.ts";
 import { HttpAnswerError } from "../protocol/wire/protocol_error.ts";
 import { Route } from "../protocol/wire/stall.ts";
 import { needsStandIn, standInsOf } from "../protocol/wire/stand_ins.ts";
@@ -70,9 +71,12 @@ export class Remote {
   #command: (InCommand & Required<Pick<InCommand, "command" | "what">>) | undefined;
   /** The warnings that the command has printed. Parallel writes may each report the same. */
   readonly #warnings = new Set<string>();
+  #remarks = new Set<string>();
   #answering: Address | undefined;
   /** The only server to use, while {@linkcode useServerWithSpace} is in force. */
   #withSpace: Address | undefined;
+  /** The servers that pass connections on to a stand-in, or to a server with space, if that is hidden. */
+  #relays: readonly Address[] = [];
   /** Present while {@linkcode outlastRestarts} is in force. */
   #restarts: Restarts | undefined;
   #routes = new Map<Address, Route>();
@@ -124,6 +128,7 @@ export class Remote {
    */
   another(what: string): Remote {
     const remote = new Remote({ ...this.#options, answering: this.#answering });
+    remote.#remarks = this.#remarks;
     remote.#connectOptions = this.connectOptions();
     remote.#routes = this.#routes;
     remote.#hasAskedForServers = true;
@@ -139,6 +144,12 @@ export class Remote {
   /** Uses the servers at these addresses from now on, all of one ring: if one fails, another one answers. */
   useServers(addresses: readonly Address[]): void {
     this.#options = { ...this.#options, addresses: [...new Set(addresses)] };
+  }
+
+  /** As {@linkcode useServers}, for a command that changes its server even if the user has named one. */
+  useAnyOf(addresses: readonly Address[]): void {
+    this.#options = { ...this.#options, isNamed: false };
+    this.useServers(addresses);
   }
 
   /** Also tries the servers at these addresses from now on, after those that it has. */
@@ -231,7 +242,7 @@ export class Remote {
     if (addresses.length === 0) return;
     const lack = `${status.address} ${status.readOnly ? "is full and lacks files" : "is catching up"}`;
     try {
-      const address = await this.#findAnswering(addresses);
+      const address = await this.#findAnswering(addresses, status.members);
       this.remark(`${lack}, using ${address}`);
       this.useServers([address]);
       this.#answering = address;
@@ -256,24 +267,34 @@ export class Remote {
       const others = members.filter((member) => member.id !== id && member.status === "alive" && !member.full)
         .sort((one, other) => (space.get(other.id) ?? 0) - (space.get(one.id) ?? 0));
       if (others.length === 0) return undefined;
-      this.#answering = this.#withSpace = await this.#findAnswering(others.map(({ address }) => address));
-      this.remark(`${full} is full, using ${localAddressOf(this.#answering)}`);
+      this.#answering = this.#withSpace = await this.#findAnswering(others.map(({ address }) => address), members);
+      this.#remarkOnce(`${full} is full, using ${localAddressOf(this.#answering)}`);
       return { [Symbol.dispose]: () => this.#withSpace = undefined };
     } catch (error) {
       if (!(error instanceof RingError || error instanceof Deno.errors.NotCapable)) throw error;
       const reason = error instanceof RingError ? error.message : "To try a server with a public address, add --public";
-      this.remark(`${full} is full. ${reason}`);
+      this.#remarkOnce(`${full} is full. ${reason}`);
       return undefined;
     }
   }
 
-  async #findAnswering(addresses: readonly Address[]): Promise<Address> {
+  /** A mirror may be refused at each upload. */
+  #remarkOnce(text: string): void {
+    if (!this.#remarks.has(text)) this.remark(text);
+    this.#remarks.add(text);
+  }
+
+  /** Finds one of these servers, also a hidden one through the other `members`. */
+  async #findAnswering(addresses: readonly Address[], members: StatusAnswer["members"]): Promise<Address> {
     const options = await this.connectOptions();
+    // No server relays for a key.
+    const relays = options.secret?.user === undefined ? reachableAddresses(members) : [];
     const client = await connectToFirst(addresses, {
-      connect: (address, signal) => RingClient.connect(address, { ...options, signal }),
+      connect: (address, signal) => RingClient.connect(address, { ...options, relays, signal }),
       delayMs: nextServerMs,
     });
     client.close();
+    this.#relays = relays;
     return client.address;
   }
 
@@ -313,6 +334,7 @@ export class Remote {
           RingClient.connect(address, {
             ...options,
             ...optional("command", this.#command),
+            relays: this.#relays,
             route: this.#routes.getOrInsert(address, new Route()),
             madePrivate: this.madePrivate,
             onLinkNews: (sentence) => this.#warnOnce(sentence),

@@ -91,7 +91,12 @@ export const historyRequests = {
   /** Lists at most `limit` commands, the newest first. */
   LOG: objectOf({}, { before: readStamp, limit: readCount }),
   /** Lists the versions of a file, the newest first; with `earlier`, those under its earlier names instead. */
-  VERSIONS: objectOf({ item: readName }, { before: readStamp, earlier: readTrue }),
+  VERSIONS: objectOf({ item: readName }, {
+    before: readStamp,
+    earlier: readTrue,
+    /** A server that is catching up may ask another one. A full server does that anyway. */
+    anywhere: readTrue,
+  }),
   PLAN: (value: unknown, at: string) =>
     isJsonObject(value) && Object.hasOwn(value, "undo") ? readUndo(value, at) : readRestore(value, at),
   /** Stores the version with this `stamp` again. */

@@ -71,6 +71,8 @@ export const listRequests = {
     missingFolder: readMissingFolder,
     /** Lists the markers of folders, too. */
     markers: readTrue,
+    /** The receiver must not relay the changes of another server. */
+    own: readTrue,
   }),
 };
 

@@ -5,7 +5,8 @@ import { folderConflict, isAscii, lookForms, type NewFile, requestForms } from "
 import { endOf } from "../../files/folder.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isInternalFile } from "../../protocol/records/name.ts";
-import type { FrameConnection } from "../../protocol/wire/connection.ts";
+import type { ClientAnswer, ClientRequest } from "../../protocol/requests.ts";
+import type { Address } from "../../ring/address.ts";
 import { type FileRecord, inlineBytesMax, internalFolder } from "../../ring/file_record.ts";
 import type { FileRequest } from "../../ring/step.ts";
 import { logger } from "../../runtime/log.ts";
@@ -19,7 +20,6 @@ import {
 } from "../../storage/store.ts";
 import type { ServedFolder } from "../buckets/served_folder.ts";
 import { describeProtection, refusalForLack } from "../driver/space_refusals.ts";
-import { askOn } from "../peers/dialler.ts";
 import type { ServerBackend } from "./backend.ts";
 import type { FolderParts } from "./folders.ts";
 
@@ -182,15 +182,11 @@ export class RingFiles implements ServedFolder {
       return driver.read((store) => scanShown(store, query));
     }
     for (const { address } of sources) {
-      let connection: FrameConnection | undefined;
       try {
-        connection = await this.#options.dialler.dial(address, { stallMs: answerMsMax });
-        const files = await listAt(connection, query);
+        const files = await listAt(address, { ...query, connections: this.#options.connections });
         if (files !== undefined) return files;
       } catch (error) {
         log.debug(() => `cannot list the files of ${address}: ${String(error)}`);
-      } finally {
-        connection?.close();
       }
     }
     return undefined;
@@ -233,14 +229,15 @@ function scanStep(store: Store, query: ListQuery): SearchPage {
 
 /** Asks another server for pages until there are as many files as were asked for. */
 async function listAt(
-  connection: FrameConnection,
-  { prefix = "", after = "", limit, tombstones }: ListQuery,
+  address: Address,
+  { prefix = "", after = "", limit, tombstones, connections }: ListQuery & Pick<FolderParts, "connections">,
 ): Promise<readonly FileRecord[] | undefined> {
   const options = { prefix, own: true, ...(tombstones && { tombstones }) } as const;
   const files: FileRecord[] = [];
   let next: string | undefined = after;
   while (next !== undefined && files.length < limit) {
-    const page = await askOn(connection, { type: "LIST", after: next, ...options });
+    const request: ClientRequest = { type: "LIST", after: next, ...options };
+    const page: ClientAnswer | undefined = (await connections.ask(address, request, { stallMs: answerMsMax }))?.answer;
     if (page?.type !== "LIST" || page.next === next) return undefined;
     files.push(...page.files);
     next = page.next;

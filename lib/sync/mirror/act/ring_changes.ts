@@ -17,6 +17,7 @@ import { countText, numberText } from "../../../runtime/counts.ts";
 import { Turns } from "../../../runtime/turn.ts";
 import { exists } from "../../folder/write_file.ts";
 import { LocalError } from "../../local_error.ts";
+import { sendWhereSpace } from "../../other_server.ts";
 import { reportPrivate } from "../../report.ts";
 import { closeFolders, planPrivate } from "../../send/private_places.ts";
 import { type Changed, type Result, send, type SendOptions } from "../../send/send.ts";
@@ -469,7 +470,7 @@ async function* withRefusals(
   { remote, options }: { remote: Remote; options: SendOptions },
 ): AsyncGenerator<Result, void, void> {
   try {
-    yield* send(remote, steps, options);
+    yield* sendWhereSpace(remote, { steps, send: (steps) => send(remote, steps, options) });
   } catch (error) {
     if (options.mode !== "whole" || !(error instanceof ChangedError)) throw error;
     for (const step of steps) yield { type: "failed", step, error };

@@ -328,7 +328,7 @@ export class MirroredRing {
     // A server that is away may be the only one later.
     const addresses = [...live, ...status.members].map(({ address }) => address);
     this.#remote.noteServers(status);
-    this.#remote.useServers([client.address, ...addresses]);
+    this.#remote.useAnyOf([client.address, ...addresses]);
   }
 
   async #compareAll(client: RingClient, status: StatusAnswer): Promise<void> {

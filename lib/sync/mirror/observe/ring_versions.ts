@@ -16,14 +16,14 @@ export function findVersion(
   isWanted: (record: FileRecord) => boolean,
 ): Promise<FileRecord | undefined> {
   return ifAllowed(async () => {
-    for await (const record of client.versions(name)) if (isWanted(record)) return record;
+    for await (const record of client.versions(name, { anywhere: true })) if (isWanted(record)) return record;
     return undefined;
   });
 }
 
 /** All versions of a file, the newest first; `undefined` if the key may not write the file. */
 export function listVersions(client: RingClient, name: string): Promise<readonly FileRecord[] | undefined> {
-  return ifAllowed(() => Array.fromAsync(client.versions(name)));
+  return ifAllowed(() => Array.fromAsync(client.versions(name, { anywhere: true })));
 }
 
 /**
