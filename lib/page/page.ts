@@ -359,6 +359,8 @@ function showTitle({ title, tone }: Partial<PageState> = {}): void {
 function handleMembers(members: readonly Member[], previous: readonly Member[]): void {
   const states = [members, previous].map((list) => JSON.stringify(list.map(stateOf)));
   if (previous.length > 0 && states[0] !== states[1]) history?.refresh();
+  // Files may have become unavailable, or available again.
+  if (previous.some(({ status }, index) => status !== members[index]?.status)) files.load();
   showRing();
   showElsewhere();
   showUpgrade(ring.status?.version);

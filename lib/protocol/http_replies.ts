@@ -95,6 +95,8 @@ export interface FolderEntry extends Maybe<Content>, Partial<Omit<FolderContent,
   isPrivate?: boolean;
   /** Of a folder that is not private: whether visitors need a password from a `_headers`. */
   hasPassword?: boolean;
+  /** Of a file: whether only a server that is off has its content. */
+  isUnavailable?: true | undefined;
   stamp?: string | undefined;
   /** In a list of the past: whether the file was changed or deleted later. */
   since?: "changed" | "deleted" | undefined;

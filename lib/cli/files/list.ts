@@ -9,7 +9,7 @@ import { isPublished, isPublishedAlone } from "../../protocol/internal_files/pri
 import { foldersAbove, isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
 import type { Privacy, StatusAnswer } from "../../protocol/requests.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
-import { numberText } from "../../runtime/counts.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText, sizeText } from "../../sync/words.ts";
@@ -81,16 +81,22 @@ function listFiles(
 ): Promise<Outcome> {
   return context.ask(async (client) => {
     const files: Record<string, unknown>[] = [];
-    let [count, bytes] = [0, 0];
-    for await (const record of client.list(prefix)) {
+    const lost = new Set<string>();
+    let [count, bytes, unavailable] = [0, 0, 0];
+    for await (const record of client.list(prefix, { lost })) {
       [count, bytes] = [count + 1, bytes + record.size];
-      if (context.json) files.push(recordJson(record));
-      else if (long) context.print(listLine(record));
+      const isUnavailable = lost.has(record.sha256);
+      if (isUnavailable) unavailable++;
+      if (context.json) files.push({ ...recordJson(record), ...(isUnavailable && { isUnavailable }) });
+      else if (long) context.print(listLine(record) + (isUnavailable ? "  (unavailable)" : ""));
       // Names contain no line breaks.
       else context.printExactly(record.name);
     }
     if (long && count > 1) {
       context.print(`${sizeText(bytes).padStart(sizeColumns)}  in ${numberText(count)} files`);
+    }
+    if (unavailable > 0) {
+      context.warn(`No live server has the content of ${countText(unavailable, "listed file")}. See: ring status`);
     }
     return { json: { prefix, files, ...warnIfPartial(context, await client.status(), [prefix]) } };
   });

@@ -21,7 +21,7 @@ import { findRecord } from "../../sync/ring_files.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
 import { judgeArrivals, reportGains, reportVerdict } from "../../sync/send/judge.ts";
 import { listMarked, moveMarked } from "../../sync/send/marked_folders.ts";
-import { LeftOutError, send } from "../../sync/send/send.ts";
+import { canChange, LeftOutError, send } from "../../sync/send/send.ts";
 import type { Move } from "../../sync/send/step.ts";
 import { sizeText } from "../../sync/words.ts";
 import { withWhereabouts } from "../trash/whereabouts.ts";
@@ -104,7 +104,20 @@ export async function moveFiles(
     if (isFolder && mayLack(status, from)) {
       throw new RingError("unavailable", `Cannot move ${quoteText(from)} as a whole: ${partialText}`);
     }
-    const records = isFolder ? await collectFiles(client.list(from)) : [await findRecord(client, from) ?? []].flat();
+    const lost = new Set<string>();
+    const records = isFolder
+      ? await collectFiles(client.list(from, { lost }))
+      : [await findRecord(client, from) ?? []].flat();
+    // The server refuses an atomic move. One by one, the other files would have moved by then.
+    const lacking = canChange(status, [{ name: from }, { name: to }])
+      ? undefined
+      : records.find(({ sha256 }) => lost.has(sha256));
+    if (lacking !== undefined) {
+      throw new RingError(
+        "unavailable",
+        `Nothing was moved, as no live server has ${quoteText(lacking.name)}. See: ring status`,
+      );
+    }
     const marked = isFolder ? await listMarked(client, { folder: from, mounts: status.mounts }) : [];
     if (records.length + marked.length === 0) {
       const name = from.replace(/\/$/, "");

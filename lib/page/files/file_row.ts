@@ -49,12 +49,13 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
   const age = isTile ? "" : formatAge(modified);
   const count = entry.since === undefined ? countOf(entry) : `${entry.since} since`;
   const what = !isSearch || inFolder === "" ? count : `in ${inFolder}`;
-  const place = [!thumbnail && what, access].filter(Boolean).join(" · ");
+  const state = entry.isUnavailable && "unavailable";
+  const place = [!thumbnail && what, access, state].filter(Boolean).join(" · ");
   // An older version of a file opens in a new tab, not in the panel.
   const target = at === undefined || isFolder(entry)
     ? { href: fileRoute(name) }
     : { href: url, target: "_blank", rel: "noopener" };
-  const meta = [what, links === "" && sizeText, links === "" && age, access].filter(Boolean).join(" · ");
+  const meta = [what, links === "" && sizeText, links === "" && age, access, state].filter(Boolean).join(" · ");
   const link = element(
     "a",
     { ...target, title: text },
@@ -98,7 +99,7 @@ function presentActions(
     title: "Delete",
   }, icon("bin"));
   remove.addEventListener("click", () => onDelete([name]));
-  if (isFolder(entry)) return [remove];
+  if (isFolder(entry) || entry.isUnavailable) return [remove];
   const attributes = { "aria-label": `Download ${text}`, title: "Download" };
   const download = element(
     "a",

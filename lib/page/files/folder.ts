@@ -54,6 +54,7 @@ const shownFields = [
   "isAlbum",
   "isPrivate",
   "hasPassword",
+  "isUnavailable",
   "stamp",
   "since",
 ] as const;
@@ -305,8 +306,8 @@ export async function* readFiles(
     const { files, next }: Replies["files.json"] = await readAnswer<"files.json">(
       request("files.json", { ...query, after }, signal),
     );
-    for (const { name, size, contentType, sha256, etag, modified } of files) {
-      yield { name, size, contentType, sha256, etag, modified: Date.parse(modified) };
+    for (const { name, size, contentType, sha256, etag, isUnavailable, modified } of files) {
+      yield { name, size, contentType, sha256, etag, isUnavailable, modified: Date.parse(modified) };
     }
     yield "pause";
     after = next;

@@ -5,7 +5,7 @@ import { fileIcon } from "../controls/icon.ts";
 import { lastPart } from "./names.ts";
 import { decodeNote, noteBytesMax } from "./note_text.ts";
 import { replaceWhileBlank } from "../photos/video.ts";
-import { canShow, type Source, thumbnailUrl } from "../photos/thumbnail_urls.ts";
+import { canShow, type Source, thumbnailUrl, unavailableText } from "../photos/thumbnail_urls.ts";
 
 /** The width of the viewport of a previewed page, in pixels. */
 const pageWidth = 1024;
@@ -19,7 +19,8 @@ const textType = /^text\/|^application\/(?:json|xml|javascript|yaml|toml)\b|\+(?
 export function showPreview(host: HTMLElement, file: Source): void {
   const { url, contentType = "" } = file;
   const name = lastPart(file.name);
-  if (contentType.startsWith("image/")) {
+  if (file.isUnavailable) host.append(element("p", {}, unavailableText));
+  else if (contentType.startsWith("image/")) {
     const picture = element("img", { src: thumbnailUrl(file, "screen") ?? url, alt: name });
     picture.onerror = () => {
       if (picture.src !== url && canShow(file)) picture.src = url;

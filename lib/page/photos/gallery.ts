@@ -84,7 +84,7 @@ export class Gallery {
   /** The thumbnail of a tile. Without a source it is not visible, and the icon is. */
   thumbnailOf(entry: Entry): HTMLElement | undefined {
     if (isFolder(entry) && this.#list.folder.at === undefined) return this.#covers.of(entry);
-    if (!isShot(entry)) return undefined;
+    if (!isShot(entry) || entry.isUnavailable) return undefined;
     const image = element("img", { alt: "" });
     this.#thumbnails.show(image, this.#list.photoOf(entry));
     return image;
@@ -107,7 +107,7 @@ export class Gallery {
 
   /** Shows the first photo in that head. */
   showCover(): void {
-    const shots = this.#arranged.tiles.filter(isShot);
+    const shots = this.#arranged.tiles.filter((tile) => isShot(tile) && !tile.isUnavailable);
     const first = shots.find((shot) => !isVideo(shot)) ?? shots[0];
     const cover = first && this.#list.photoOf(first);
     if (cover === undefined || cover.url === this.#coverUrl) return;

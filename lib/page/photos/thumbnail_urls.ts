@@ -13,7 +13,11 @@ export interface Source {
   etag?: string | undefined;
   /** A time at which it was current, if it is an older version. */
   written?: string;
+  isUnavailable?: true | undefined;
 }
+
+/** Shown in place of a file that `isUnavailable`. */
+export const unavailableText = "Only a server that is off has this file.";
 
 export type Photo = Source & Entry;
 

@@ -14,7 +14,7 @@ import { lastPart } from "../files/names.ts";
 import { formatClock, formatDay } from "../../albums/arrangement.ts";
 import { replaceWhileBlank } from "./video.ts";
 import { describePhoto } from "./photo_details.ts";
-import { canShow, type Photo, thumbnailUrl } from "./thumbnail_urls.ts";
+import { canShow, type Photo, thumbnailUrl, unavailableText } from "./thumbnail_urls.ts";
 import { leaveIfEnded } from "../login/rights.ts";
 import { photoRoute, readRoute } from "../route.ts";
 import type { Thumbnails } from "./thumbnails.ts";
@@ -141,10 +141,10 @@ export class Viewer {
   /** Follows a change of the folder. If the open file is gone, shows the one that has taken its place in the list. */
   update(files: readonly ViewedPhoto[]): void {
     if (files.length === 0) return this.#close();
-    const { name, url } = this.#file;
+    const { name, url, isUnavailable } = this.#file;
     const index = files.findIndex((file) => file.name === name);
     [this.#files, this.#index] = [files, index < 0 ? Math.min(this.#index, files.length - 1) : index];
-    if (this.#file.url === url) this.#showHeader();
+    if (this.#file.url === url && this.#file.isUnavailable === isUnavailable) this.#showHeader();
     else this.#show();
   }
 
@@ -225,6 +225,7 @@ export class Viewer {
 
   /** @param source `hasFailed` if it was tried before */
   #showOnStage(file: Photo, { src, hasFailed = false }: { src: string; hasFailed?: boolean }): void {
+    if (file.isUnavailable) return this.#put(message(unavailableText));
     const title = lastPart(file.name);
     const shown = isVideo(file)
       ? element("video", { src, controls: true, autoplay: true, playsinline: true, "aria-label": title })
@@ -256,7 +257,7 @@ export class Viewer {
     waiting.remove();
     // Loads the next photo while the user looks at this one.
     const next = this.#files[this.#index + 1];
-    if (next !== undefined && !isVideo(next)) loadInTurn(new Image(), sourceOf(next));
+    if (next !== undefined && !isVideo(next) && !next.isUnavailable) loadInTurn(new Image(), sourceOf(next));
   }
 
   /** Replaces what is on the stage. */

@@ -4,6 +4,7 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
+import { RingError } from "../../client/ring_error.ts";
 import { markerLine } from "../../protocol/internal_files/marker.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
@@ -34,13 +35,15 @@ export interface Opening {
  * opened.
  *
  * @throws {LocalError} If a secret cannot stay private.
+ * @throws {RingError} `unavailable` if a small file cannot be searched.
  */
 export async function planOpening(client: RingClient, folder: string, { named, isOpened }: {
   readonly named: readonly string[];
   /** Whether the change would let more people read a file in the folder. */
   readonly isOpened: (file: FileRecord) => boolean;
 }): Promise<Opening> {
-  const records = (await collectFiles(client.list(folder))).filter(isOpened);
+  const lost = new Set<string>();
+  const records = (await collectFiles(client.list(folder, { lost }))).filter(isOpened);
   const secrets = new Map<string, Step>();
   const close = (record: FileRecord, place: string) => {
     if (named.includes(place) || named.includes(record.name)) return;
@@ -53,6 +56,11 @@ export async function planOpening(client: RingClient, folder: string, { named, i
     else close(record, place);
   }
   const small = others.filter((record) => record.size <= textBytesMax && !factOf(record, "mounted"));
+  const unread = small.find(({ sha256 }) => lost.has(sha256));
+  if (unread !== undefined) {
+    const reason = `no live server has ${quoteText(unread.name)}, which may be a secret. See: ring status`;
+    throw new RingError("unavailable", `Nothing was opened, as ${reason}`);
+  }
   for (const { file, download } of pipelined(client, small, currentVersion)) {
     const bytes = await bytesOf((await download).body);
     if (confidentialIn(bytes, file.name) !== undefined) close(file, file.name);

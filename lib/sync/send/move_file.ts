@@ -56,8 +56,12 @@ export async function moveFile(move: SingleMove): Promise<Pick<FileAnswer, "copi
 
 /** Copies a file, unless an earlier run has. Returns the stamp of the copy. */
 async function copyFile({ remote, client, record, name }: SingleMove): Promise<Stamp> {
-  const there = await findRecord(client, name);
+  const lost = new Set<string>();
+  const there = await findRecord(client, name, { lost });
   if (there !== undefined) {
+    if (lost.has(there.sha256)) {
+      throw new RingError("conflict", `there is already a file ${quoteText(name)}, which no live server has`);
+    }
     if (await isSame(client, record, there)) return there.stamp;
     const text = `there is already a file ${quoteText(name)} with another content`;
     throw new RingError("conflict", text);

@@ -30,6 +30,8 @@ export interface S3Request extends S3Call {
   readonly chunkKey: ChunkKey | undefined;
   /** The body, which is as the client has signed it. Empty if it is a file: `Payload` reads that. */
   readonly text: string;
+  /** Whether the client may read a file. */
+  readonly mayRead: (name: string) => boolean | Promise<boolean>;
 }
 
 /**
