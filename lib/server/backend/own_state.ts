@@ -116,6 +116,15 @@ export class OwnState implements ServerState, Serving {
     return lookForms(name, (form) => this.#driver.lookConfirmed(form));
   }
 
+  lookStored(name: string): FileRecord | undefined {
+    return lookForms(name, (form) => this.#driver.lookOnDisk(form));
+  }
+
+  isOutOfReach(name?: string): boolean {
+    const { node } = this.#driver;
+    return name === undefined ? node.hasPrivateDueOutOfReach : node.isOutOfReach(name);
+  }
+
   waitForSite(): Promise<unknown> | undefined {
     const isOver = () => this.#driver.freshness.siteState !== "comparing";
     return isOver() ? undefined : waitUntil(isOver);
