@@ -1,6 +1,6 @@
 /**
  * The problems of a server that lacks files of a member which is gone. Until the owner dismisses them, that server
- * refuses the lists of programs (`lib/web/partial_lists.ts`).
+ * refuses the lists of programs that would have such a file (`lib/web/partial_lists.ts`).
  */
 import type { StatusAnswer } from "../protocol/requests.ts";
 import type { Member, MemberId } from "../ring/membership/member.ts";
@@ -13,29 +13,41 @@ import { nameOf } from "./problem_words.ts";
 const refusesLists = "Until the files arrive, or you dismiss this problem, lists and unknown names get 503 over S3, " +
   "WebDAV and restic. After a dismissal, programs that sync from the ring will delete their copies of these files.";
 
-const fromBackup = "bring them back from a backup, and then dismiss this: `ring restore / --from BACKUP`";
+const refusesContent = "Until they arrive, these files get 503, and so do the lists of their folders over S3, WebDAV " +
+  "and restic. Mirrors send them again only after you dismiss this problem. Their older contents then count again, and " +
+  "programs that sync from the ring will replace or delete their copies.";
+
+const fromBackup = "bring them back from a backup, and dismiss this if it stays: `ring restore / --from BACKUP`";
 
 /** The problem of a server that may lack only files of forgotten members. */
-export function findForgottenFiles({ completeness, isPartial }: StatusAnswer): Found {
+export function findForgottenFiles({ completeness, condition, isPartial }: StatusAnswer): Found {
   const { uncompared = [], lacking = 0 } = completeness ?? {};
+  const named = isPartial ? undefined : condition?.lacking;
   const risk = "No server of the ring has them, unless one that was off at that time had a copy.";
   return {
     ...identityOfForgotten(uncompared),
-    title: `About ${countText(lacking, "file")} never came from a server that is forgotten now`,
-    risk: isPartial ? `${risk} ${refusesLists}` : risk,
+    title: `About ${countText(named?.count || lacking, "file")} never came from a server that is forgotten now`,
+    risk: isPartial ? `${risk} ${refusesLists}` : named ? `${risk} ${refusesContent}` : risk,
+    ...(named && { folders: named.folders }),
     steps: [`Start that server again, or ${fromBackup}`],
   };
 }
 
-/** The problems of a server whose lists lack the files of members that are gone. */
-export function findPartialLists({ completeness }: StatusAnswer, servers: readonly SeenServer[]): Found[] {
-  return (completeness?.onlyAt ?? []).map((holder) => {
+/** The problems of a server that lacks the files of members that are gone. */
+export function findPartialLists(status: StatusAnswer, servers: readonly SeenServer[]): Found[] {
+  const { onlyAt = [] } = status.completeness ?? {};
+  const named = status.isPartial ? undefined : status.condition?.lacking;
+  return onlyAt.map((holder) => {
     const member = servers.find(({ member }) => member.id === holder.id)?.member;
     const name = member === undefined ? "a forgotten server" : nameOf(member);
+    const files = named?.count && onlyAt.length === 1
+      ? countText(named.count, "file")
+      : `about ${countText(holder.files, "file")}`;
     return {
       ...identityOfPartial(holder),
-      title: `The lists of the ring lack about ${countText(holder.files, "file")} of ${name}`,
-      risk: refusesLists,
+      title: `${named ? "The ring lacks" : "The lists of the ring lack"} ${files} of ${name}`,
+      risk: named ? refusesContent : refusesLists,
+      ...(named && { folders: named.folders }),
       steps: [`Start that server again, or ${fromBackup}`],
     };
   });

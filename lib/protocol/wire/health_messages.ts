@@ -166,6 +166,8 @@ export const readCondition = objectOf({
    * has no list of the site, so that it is unknown which files it lacks.
    */
   unserved: objectOf({ count: readCount, names: readNames }),
+  /** The private files whose records it has, and whose bodies no live server has; and the folders with most of them. */
+  lacking: objectOf({ count: readCount, folders: listOf(readFolderCount, droppedFoldersMax) }),
   /** Its disk has no space for the due records. */
   hasUnsavedRecords: readTrue,
   /** The reserve of the site in bytes, if it has refused private files for that. */
