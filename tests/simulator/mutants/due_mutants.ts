@@ -2,6 +2,7 @@
 import type { Mutant } from "./mutant.ts";
 
 const records = "lib/ring/repair/due_records.ts";
+const set = "lib/ring/repair/due_set.ts";
 const fetches = "lib/ring/repair/due_fetches.ts";
 const repair = "lib/ring/repair/repair.ts";
 const reads = "lib/ring/replication/reads.ts";
@@ -10,7 +11,7 @@ const writes = "lib/ring/replication/writes.ts";
 const bugs: readonly Mutant[] = [
   {
     name: "due records are forgotten at a restart",
-    file: records,
+    file: set,
     find: "if (confirmed !== undefined) this.#confirmed.set(name, confirmed);",
     replace: "",
   },
@@ -35,13 +36,13 @@ const bugs: readonly Mutant[] = [
   {
     name: "due records do not count for a GET",
     file: reads,
-    find: "const known = due.newestConfirmed(item, own);",
-    replace: "const known = own;",
+    find: "const newest = known.newestConfirmed(item, own);",
+    replace: "const newest = own;",
   },
   {
     name: "due records do not count after a search",
     file: reads,
-    find: "const newest = due.newest(item, find?.record); if (newest",
+    find: "const newest = known.newest(item, find?.record); if (newest",
     replace: "const newest = find?.record; if (newest",
   },
   {
@@ -65,30 +66,30 @@ const bugs: readonly Mutant[] = [
   {
     name: "due records of a deploy that was refused everywhere are confirmed",
     file: repair,
-    find: 'isStored: status === "stored"',
-    replace: "isStored: true",
+    find: 'isStored: status === "stored" }));',
+    replace: "isStored: true }));",
   },
   {
     name: "due records end with a list that began before their write was settled",
-    file: records,
+    file: set,
     find: " && (this.#settledAt.get(record) ?? -Infinity) <= begunAt",
     replace: "",
   },
   {
     name: "due records open before they are confirmed",
-    file: records,
-    find: "if (this.#counts(record, newest))",
+    file: set,
+    find: "if (this.counts(record, newest))",
     replace: "if (true)",
   },
   {
     name: "due records close only when they are confirmed",
-    file: records,
-    find: "if (this.#counts(record, newest))",
+    file: set,
+    find: "if (this.counts(record, newest))",
     replace: "if (false)",
   },
   {
     name: "due records win against a later write of their server",
-    file: records,
+    file: set,
     find: "clock.forgo(stamp, effects.now.wall);",
     replace: "",
   },
@@ -101,7 +102,7 @@ const bugs: readonly Mutant[] = [
   {
     name: "due records that could not be saved close the site beside their holder",
     file: records,
-    find: " && !this.#parts.membership.others.some(({ id }) => this.#omittedAt.includes(id))",
+    find: " && !this.parts.membership.others.some(({ id }) => this.#omittedAt.includes(id))",
     replace: "",
   },
   {

@@ -153,8 +153,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a server that has stored one of several writes reports all as stored",
     file: "lib/ring/replication/received_writes.ts",
-    find: "isCutOff ? [] : result.firstFiles });\n        }",
-    replace: "isCutOff ? [] : result.firstFiles });\n        } else failures.length = 0;",
+    find: "isCutOff ? [] : result.records });\n        }",
+    replace: "isCutOff ? [] : result.records });\n        } else failures.length = 0;",
   },
   {
     name: "a creator that has stored one of several writes counts all as stored",
@@ -214,7 +214,7 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a record that could not be stored does not fail a pull",
     file: "lib/ring/repair/pull.ts",
-    find: 'if (result.status === "failed" && !this.#round.isFirst) this.#noteFailure();',
+    find: 'if (result.status === "failed" && !this.#round.isFirst) this.#noteFailure(result.reason);',
     replace: "",
   },
   {
@@ -352,8 +352,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a server that missed a write is alive at once if all others are gone",
     file: "lib/ring/repair/round.ts",
-    find: "if (this.#settledAt > now) {",
-    replace: "if (this.#settledAt > now && this.#missingSources().length > 0) {",
+    find: "if (settledAt > now) {",
+    replace: "if (settledAt > now && this.#missingSources().length > 0) {",
   },
   {
     name: "a server that was alone does not pull from members that return",

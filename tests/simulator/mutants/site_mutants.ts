@@ -11,8 +11,8 @@ const bugs: readonly Mutant[] = [
   {
     name: "the first files outlast a missed change whose list cannot be read",
     file: "lib/ring/repair/repair.ts",
-    find: "if (records === undefined) return this.requireSync(settledAt);",
-    replace: "records ??= [];",
+    find: "if (unstored.records === undefined && firstFiles.areIn(write)) return this.requireSync(settledAt);",
+    replace: "",
   },
   {
     name: "the first files outlast every missed change",
@@ -22,9 +22,9 @@ const bugs: readonly Mutant[] = [
   },
   {
     name: "the first files end with a missed private write",
-    file: "lib/ring/replication/local_store.ts",
-    find: "if (!firstFiles.areIn(record)) return then({ firstFiles: [] });",
-    replace: "if (!firstFiles.areIn(record)) return then({});",
+    file: "lib/ring/repair/repair.ts",
+    find: "unstored.records === undefined && firstFiles.areIn(write)",
+    replace: "unstored.records === undefined || !firstFiles.areIn(write)",
   },
   {
     name: "the first files end with a missed private change",
@@ -107,8 +107,8 @@ const bugs: readonly Mutant[] = [
   {
     name: "the first files are pulled again after each missed private write",
     file: "lib/ring/repair/repair.ts",
-    find: "this.completeness.noteAway(); this.#round.require(settledAt);",
-    replace: "this.completeness.noteAway(); this.#round.require(settledAt); this.#firstRound.require(settledAt);",
+    find: "this.completeness.noteAway(); const isDue",
+    replace: "this.completeness.noteAway(); this.#firstRound.require(settledAt); const isDue",
   },
   {
     name: "the first files keep all others away if a member does not list them",
