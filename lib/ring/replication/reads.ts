@@ -84,13 +84,13 @@ export class Reads {
   }
 
   /**
-   * Reads the record of a first file from the disk again after a search. A write may have arrived meanwhile, or a due
-   * record may have been stored: then neither the search nor the due records have it.
+   * Reads the record of a first file, or of one that another server has, from the disk again after a search. A write may
+   * have arrived meanwhile, or a due record may have been stored: then neither the search nor the due records have it.
    */
   #lookAgain(found: Found, then: (found: Found) => void): void {
     const { self, firstFiles, effects } = this.#parts;
     const { item, find } = found;
-    if (!firstFiles.has(item)) return then(found);
+    if (!firstFiles.has(item) && (find?.holder ?? self) === self) return then(found);
     effects.look(item, (own) => {
       const isNewer = own !== undefined && own.stamp > (find?.record.stamp ?? "");
       then({ item, own, find: isNewer ? { record: own, holder: self } : find });
@@ -120,9 +120,15 @@ export class Reads {
     if (isUnlisted && isPermission(record)) return this.#passOn(find, answer);
     // The holder has just returned, and its MISSED is still on the way. It may also have the file's permission.
     const isUnannounced = own === undefined && holder !== self && firstFiles.knowsNewest(item) &&
-      membership.get(holder)?.status === "joining";
+      membership.get(holder)?.status === "joining" && !this.#hasOnlyDue(holder);
     if (isUnannounced) repair.requireSyncFrom(holder);
     fileRecovery.fetch(find, (fetched) => answerWithFetched(fetched, answer));
+  }
+
+  /** Whether a joining member has listed all that it stores, and still lacks files. Its further records are due ones. */
+  #hasOnlyDue(id: MemberId): boolean {
+    const { isListed, isPartial } = this.#parts.peers.of(id);
+    return isListed && isPartial;
   }
 
   /** Returns whether a search has found a first file that has to wait for a list. */

@@ -1,0 +1,124 @@
+/** A small server that is left alone with due private files: its restart, its status, and its visitors. */
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { PrivateDueLog } from "../../../lib/storage/disk/private_due_log.ts";
+import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
+import { eventually } from "../../support/eventually.ts";
+import { atPage, fill, visit } from "../access/site_ring.ts";
+import { checkIntervalMs, openClub, startSecond } from "../club.ts";
+import { untilAlive } from "../ring.ts";
+
+const options = { server: { checkIntervalMs } };
+const bytesMax = 500_000;
+
+function large(text: string): string {
+  return text.padEnd(600_000);
+}
+
+/** Adds a small server, calls `write` at the first one, and stops that. Commands then go to the small one. */
+async function leaveAloneAfter(owner: Owner, write: () => Promise<unknown>): Promise<void> {
+  const small = await startSecond(owner, { previous: owner.ring.server().address, bytesMax });
+  await untilAlive(small.address, 2, owner.secret);
+  await write();
+  await owner.ring.server().stop();
+  owner.address = small.address;
+  await untilAlive(small.address, 1, owner.secret);
+}
+
+async function withLackingFiles(owner: Owner): Promise<void> {
+  await openClub(owner);
+  await fill(owner, { "Notes/plan.txt": "old" });
+  await leaveAloneAfter(owner, () => fill(owner, { "Notes/plan.txt": large("new"), "Films/2026/a.mp4": large("a") }));
+}
+
+async function statusesOf(owner: Owner, ...names: string[]): Promise<readonly number[]> {
+  return (await Promise.all(names.map((name) => atPage(owner, `GET /${name}`)))).map(({ status }) => status);
+}
+
+async function restart(owner: Owner, meanwhile?: () => Promise<unknown>): Promise<void> {
+  await owner.ring.server(1).stop();
+  await meanwhile?.();
+  owner.address = (await startSecond(owner, { bytesMax })).address;
+  await untilAlive(owner.address, 1, owner.secret);
+}
+
+testAsOwner(
+  "a lone server knows its missing files after a restart, and their number without its log",
+  async (owner) => {
+    await withLackingFiles(owner);
+    await restart(owner);
+    assertEquals(await statusesOf(owner, "Notes/plan.txt", "Pictures/1.jpg", "Notes/none.txt"), [503, 200, 404]);
+    assertEquals((await owner.context().status()).isPartial, undefined);
+    await restart(owner, () => Deno.remove(owner.path("second/due.private")));
+    assertEquals((await owner.context().status()).isPartial, true);
+  },
+  options,
+);
+
+testAsOwner(
+  "the status names the folders of the missing files, and a dismissal opens the old content",
+  async (owner) => {
+    await withLackingFiles(owner);
+    const { output } = await owner.run("status");
+    assertMatch(output, /The ring lacks 2 files of[^]*Mirrors send them again only after you dismiss/);
+    for (const folder of ["Notes/", "Films/2026/"]) assert(output.includes(`1 file in ${folder}`), output);
+    const [, id] = /The ring lacks 2[^]*?--dismiss (\w+)/.exec(output) ?? [];
+    await owner.run(`status --dismiss ${id}`);
+    await eventually(async () => (await atPage(owner, "GET /Notes/plan.txt")).text === "old");
+    await restart(owner);
+    assertEquals(await statusesOf(owner, "Notes/plan.txt", "Films/2026/a.mp4"), [200, 404]);
+  },
+  options,
+);
+
+testAsOwner("the problem ends when the missing files are replaced or deleted", async (owner) => {
+  await withLackingFiles(owner);
+  await fill(owner, { "Notes/plan.txt": "third" });
+  await owner.run("delete Films/2026/a.mp4");
+  await eventually(async () => (await owner.context().status()).completeness?.lacking === 0);
+  assertNotMatch((await owner.run("status")).output, /lacks?\b/);
+}, options);
+
+testAsOwner("the name of a purged file leaves the log", async (owner) => {
+  await withLackingFiles(owner);
+  await owner.run("purge Films/2026/a.mp4 --yes");
+  const path = owner.path("second/due.private");
+  // One frame is left.
+  await eventually(() => {
+    const bytes = Deno.readFileSync(path);
+    return new DataView(bytes.buffer).getUint32(4, true) + 8 === bytes.length;
+  });
+  assertEquals(new PrivateDueLog(owner.path("second")).load()?.entries.map(({ name }) => name), ["Notes/plan.txt"]);
+}, options);
+
+testWithoutSite("without a site folder, visitors of a lone server get the stored public files", async (owner) => {
+  owner.save({ "1/index.html": "old", "1/app.js": "script", "1/closed.txt": "open", "1/opened.txt": "secret" });
+  await owner.run("sync ~/1/");
+  await owner.set("private opened.txt");
+  await leaveAloneAfter(owner, async () => {
+    owner.save({ "2/index.html": "new", "2/film.mp4": large("film"), "2/_redirects": "/a /b 301\n" });
+    owner.save({ "2/closed.txt": large("closed"), "2/opened.txt": large("opened") });
+    await owner.run("sync ~/2/ --yes");
+    await owner.set("private closed.txt");
+    await owner.set("public opened.txt");
+  });
+  const visitAll = (...paths: string[]) => Promise.all(paths.map((path) => visit(owner.ring.server(1), path)));
+  assertEquals((await visitAll("/", "/app.js")).map(({ text }) => text), ["old", "script"]);
+  assertEquals((await visitAll("/film.mp4", "/closed.txt", "/opened.txt")).map(({ status }) => status), [
+    404,
+    401,
+    401,
+  ]);
+  const headers = { Authorization: `Bearer ${owner.secret?.reveal()}` };
+  assertEquals((await visit(owner.ring.server(1), { target: "/index.html", headers })).text, "new");
+}, options);
+
+testWithoutSite("the replacement of a private file stays private at a lone server that lacks it", async (owner) => {
+  await leaveAloneAfter(owner, async () => {
+    owner.save({ "secret.db": large("secret") });
+    await owner.run("put ~/secret.db");
+    await owner.set("private secret.db");
+  });
+  owner.save({ "secret.db": "small" });
+  assertEquals((await owner.run("put ~/secret.db")).exitCode, 0);
+  assertEquals((await visit(owner.ring.server(1), "/secret.db")).status, 401);
+}, options);
