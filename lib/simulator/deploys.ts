@@ -1,7 +1,7 @@
 /**
  * Deploys and faults of a small ring with a site, drawn from one list. Nothing heals by itself, and bodies are slow or do
  * not fit. So the next event often meets a server that knows of files which it has not stored, while visitors keep
- * asking it (`checks/heard_records.ts`).
+ * asking it (`checks/heard_records.ts`). With private files, these are written and read, too (`checks/named_lacks.ts`).
  */
 import { encodeList } from "../protocol/change_list.ts";
 import type { ListedFile } from "../protocol/requests.ts";
@@ -23,6 +23,17 @@ const siteFiles = {
   "set-www/report.pdf": "application/pdf",
 };
 
+/** The private files that change at one moment, and those that are written one by one. */
+const albumFiles = {
+  "set-album/1.jpg": "image/jpeg",
+  "set-album/2.jpg": "image/jpeg",
+  "set-album/3.jpg": "image/jpeg",
+};
+const notes = ["notes/a.txt", "notes/b.txt", "notes/c.txt"];
+
+/** How long a laptop is online at most, in milliseconds. */
+const contactMsMax = 1_000;
+
 /** When the events begin and end, and the pauses between two events and between two visits, in milliseconds. */
 const eventsMs = { from: 5_000, until: 45_000, pauseMin: 200, pauseMax: 3_500 };
 const visitPauseMsMax = 500;
@@ -39,8 +50,8 @@ interface Context {
   readonly random: Random;
 }
 
-const events: readonly [Event, ...Event[]] = [
-  { weight: 8, name: "deploy", run: deploy },
+const events: readonly [Event, Event, ...Event[]] = [
+  { weight: 8, name: "deploy", isWrite: true, run: (context) => change(context, siteFiles) },
   { weight: 3, name: "kill", run: ({ server }) => server.disk.load().members.length > 1 && server.process?.kill() },
   { weight: 4, name: "start", run: ({ world, random }) => random.pick(world.servers.filter(isDown))?.start() },
   { weight: 4, name: "fill or free a disk", run: fillOrFree },
@@ -53,9 +64,18 @@ const events: readonly [Event, ...Event[]] = [
   { weight: 2, name: "heal all links", run: ({ world }) => world.network.mend() },
 ];
 
+const privateEvents: readonly Event[] = [
+  { weight: 10, name: "write a private file", isWrite: true, run: writeNote },
+  { weight: 5, name: "change an album", isWrite: true, run: (context) => change(context, albumFiles) },
+  { weight: 3, name: "start for a moment", run: startForMoment },
+  { weight: 0.3, name: "lose the due log", run: loseLog },
+];
+
 interface Event {
   readonly weight: number;
   readonly name: string;
+  /** Absent for a fault. */
+  readonly isWrite?: true;
   readonly run: (context: Context) => unknown;
 }
 
@@ -74,26 +94,34 @@ export function forDeploys(drawn: Scenario, random: Random): Scenario {
 }
 
 /** Gives a world a site and its events, before its servers start. */
-export function planDeploys(world: World): void {
+export function planDeploys(world: World, { hasPrivateFiles = false }: { readonly hasPrivateFiles?: boolean }): void {
   const random = world.random.fork("deploys");
   const { from, until, pauseMin, pauseMax } = eventsMs;
-  world.firstPlaces = world.sitePlaces = ["www/", ...Object.keys(siteFiles)];
+  const site = hasPrivateFiles && random.chance(0.5) ? [] : Object.keys(siteFiles);
+  if (site.length > 0) world.firstPlaces = world.sitePlaces = ["www/", ...site];
+  if (hasPrivateFiles) world.privateNames = [...Object.keys(albumFiles), ...notes];
+  const [deploy, fault, ...faults] = events;
+  const drawn: readonly [Event, ...Event[]] = !hasPrivateFiles
+    ? events
+    : [fault, ...faults, ...privateEvents, ...site.length > 0 ? [{ ...deploy, weight: 2 }] : []];
   world.fetchDelayMs = () =>
     world.now < until && random.chance(slowBodies.chance) ? random.integer(slowBodies.msMax) : 0;
   for (let at = from; at < until; at += random.between(pauseMin, pauseMax)) {
     world.schedule(at, () => {
-      const [server, { name, run }] = [random.pick(world.servers), random.weighted(events)];
+      const [server, { name, run, isWrite }] = [random.pick(world.servers), random.weighted(drawn)];
       if (server === undefined) return;
       world.trace.line(world.now, "!", `${name}: ${server.name}`);
       world.statistics.countFault(name);
-      if (run !== deploy) world.disturb({ harms: true, stalls: true });
+      if (!isWrite) world.disturb({ harms: true, stalls: true });
       run({ world, server, random });
     });
   }
   for (let at = from; at < until; at += random.integer(visitPauseMsMax)) {
     world.schedule(at, () => {
       const { running } = random.pick(world.servers) ?? {};
-      for (const item of Object.keys(siteFiles)) if (random.chance(0.5)) running?.ask({ type: "GET", item }, () => {});
+      for (const item of [...site, ...world.privateNames]) {
+        if (random.chance(0.5)) running?.ask({ type: "GET", item }, () => {});
+      }
     });
   }
   // The bounds on the time of an answer do not hold with slow bodies.
@@ -109,9 +137,9 @@ function isDown({ isUp, disk }: Server): boolean {
 }
 
 /** Changes and deletes some files at one moment. */
-function deploy({ world, server: { running }, random }: Context): void {
+function change({ world, server: { running }, random }: Context, types: Record<string, string>): void {
   const bodies = new Map<string, ReturnType<typeof fileOf>>();
-  const lines = Object.entries(siteFiles).filter(() => random.chance(changeChance)).map(
+  const lines = Object.entries(types).filter(() => random.chance(changeChance)).map(
     ([name, contentType]): ListedFile => {
       if (random.chance(deletionChance)) return { name };
       const file = fileOf(`${name} ${world.now}`);
@@ -130,6 +158,28 @@ function deploy({ world, server: { running }, random }: Context): void {
     running.ask(ask, (answer) => answer !== "closed" && answer.status < 300 && world.schedule(1, sendNext));
   };
   if (lines.length > 0) sendNext();
+}
+
+function writeNote({ world, server: { running }, random }: Context): void {
+  const item = random.pick(notes) ?? "";
+  const put = { type: "PUT", item, contentType: "text/plain", ...fileOf(`${item} ${world.now}`) } as const;
+  running?.ask(random.chance(deletionChance) ? { type: "DELETE", item } : put, () => {});
+}
+
+function startForMoment({ world, random }: Context): void {
+  const server = random.pick(world.servers.filter(isDown));
+  server?.start();
+  const { process } = server ?? {};
+  world.schedule(Math.min(random.integer(contactMsMax), eventsMs.until - world.now - 1), () => {
+    world.disturb({ harms: true, stalls: true });
+    process?.kill();
+  });
+}
+
+function loseLog({ world, server }: Context): void {
+  if (!isDown(server)) return;
+  server.disk.loseLog();
+  world.checks.named.handleLostLog(server.disk);
 }
 
 /** A full disk has space for staged files, and either for all but one file of the site, or for nothing else. */

@@ -126,6 +126,12 @@ export class Disk {
     this.sync();
   }
 
+  /** Loses the log of private due records, as a run of an older release would. */
+  loseLog(): void {
+    this.#privateDue.clear();
+    this.#log = undefined;
+  }
+
   /** Makes all records durable. */
   sync(): void {
     this.#unsynced.clear();

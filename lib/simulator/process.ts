@@ -68,6 +68,7 @@ export interface Core {
   readonly due?: DueView;
   readonly privateDue?: PrivateDueView;
   readonly known?: KnownRecords;
+  knowsNamesAt?(id: MemberId): boolean;
   knowsNewestAt?(name: string, now: Now): boolean;
 }
 
@@ -205,15 +206,21 @@ export class Process implements Endpoint {
     return this.#core.due?.isEmpty === false;
   }
 
-  /** The confirmed due record of a name. */
+  /** The due record of a name that counts. Of a first file, only a confirmed one. */
   findDue(name: string): FileRecord | undefined {
-    return this.#core.due?.newestConfirmed(name, undefined);
+    const { due, known } = this.#core;
+    return due?.has(name) ? due.newestConfirmed(name, undefined) : known?.newest(name, undefined);
   }
 
   /** Whether it has a record, or a newer one of that name, as a due record. */
   hasDue({ name, stamp }: Pick<FileRecord, "name" | "stamp">): boolean {
-    const { due } = this.#core;
-    return (due?.newestConfirmed(name, undefined)?.stamp ?? "") >= stamp || due?.isUnconfirmed(name, stamp) === true;
+    const { known } = this.#core;
+    return (this.findDue(name)?.stamp ?? "") >= stamp || known?.isUnconfirmed(name, stamp) === true;
+  }
+
+  /** Whether the core claims that each file of a member which it counts as lacking is due. */
+  knowsNamesAt(id: MemberId): boolean {
+    return this.#core.knowsNamesAt?.(id) === true;
   }
 
   /** The core's own report of what it may lack. */
@@ -436,6 +443,7 @@ export class Process implements Endpoint {
     this.#wasComplete = isComplete;
     if (before) world.checks.firstFiles.handleStep(server, { input, effects, before });
     if (before) world.checks.heard.handleStep(server, { input, effects });
+    if (world.privateNames.length > 0) world.checks.named.handleStep(server, { input, effects });
     if (random.chance(spuriousWakeChance)) {
       world.schedule(random.between(1, 100), () => this.#enqueue({ type: "wake" }));
     }

@@ -14,6 +14,7 @@ export const seedKinds = [
   "hidden",
   "site",
   "deploys",
+  "private",
 ] as const;
 
 /** One of {@linkcode seedKinds}. */
@@ -31,6 +32,7 @@ export function optionsOf(kind: SeedKind): SimulationOptions {
     hasPacks: kind === "packs",
     hasHomes: kind === "hidden",
     hasSite: kind === "site",
-    hasDeploys: kind === "deploys",
+    hasDeploys: kind === "deploys" || kind === "private",
+    hasPrivateFiles: kind === "private",
   };
 }

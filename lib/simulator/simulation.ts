@@ -88,6 +88,8 @@ export interface SimulationOptions {
   readonly hasSite?: boolean;
   /** Whether deploys of a site and faults are drawn from one list, and nothing heals in between. */
   readonly hasDeploys?: boolean;
+  /** Whether private files are written in between. Half of these rings have no site. */
+  readonly hasPrivateFiles?: boolean;
   /** Whether to keep a trace; true if absent. Without it the result has no hash and no lines. */
   readonly isTraced?: boolean;
   /** Called with every line of the trace. */
@@ -168,7 +170,7 @@ export function prepare(seed: number, given: SimulationOptions = {}): Stage {
     planOldDisk({ world, random: world.random.fork("old disk"), until: scenario.until });
   }
   if (options.hasSite) planSite(world, scenario);
-  if (options.hasDeploys) planDeploys(world);
+  if (options.hasDeploys) planDeploys(world, options);
   if (hasChanges) startChanges(world, { until: scenario.until, hasPacks });
   if (hasLocks) startLocks(world, { until: Math.min(scenario.until, lockingMs) });
   else if (hasContest) startContest(world, { items: contested, until: scenario.until, hasLosers });

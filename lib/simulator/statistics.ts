@@ -59,6 +59,7 @@ export const situations = [
   "a change of several files is done",
   "a change of several files is refused",
   "a server hears of a first file that it has not stored",
+  "a lone server is asked for a private file that it lacks",
 ] as const;
 
 /** The situations that are reached only if clients use conditional writes, or the ring has a site. */
@@ -70,6 +71,7 @@ export const contestSituations: ReadonlySet<string> = new Set([
   "a change of several files is done",
   "a change of several files is refused",
   "a server hears of a first file that it has not stored",
+  "a lone server is asked for a private file that it lacks",
 ]);
 
 /** One of {@linkcode situations}. */

@@ -58,6 +58,8 @@ export class World {
   firstPlaces: readonly string[] = [];
   /** Those of them that were published from the start. */
   sitePlaces: readonly string[] = [];
+  /** The names of the private files that `checks/named_lacks.ts` watches. */
+  privateNames: readonly string[] = [];
   /** Present if a fetch may wait, as behind other bodies on a thin line: for how many milliseconds. */
   fetchDelayMs: (() => number) | undefined;
   readonly servers: Server[] = [];

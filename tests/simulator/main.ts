@@ -1,6 +1,6 @@
 /**
  * `deno task sim [--seeds N] [--first S] [--jobs J] [--seed S [--faults F,…|none]] [--links | --slow |
- * --contest | --losers | --locks | --changes | --packs | --hidden | --site | --deploys] [-v]`: runs seeds until one fails.
+ * --contest | --losers | --locks | --changes | --packs | --hidden | --site | --deploys | --private] [-v]`: runs seeds until one fails.
  *
  * Without `--first`, the seeds that once failed are run first; with it they are left out, as the tests run them.
  *
@@ -18,6 +18,7 @@
  * - `--hidden`: most servers are behind routers, which forget connections and get new addresses.
  * - `--site`: servers pull some files first, and answer for them while they lack others.
  * - `--deploys`: deploys of a site and faults follow each other without a pause to heal, and bodies are slow.
+ * - `--private`: the same with private files, and servers that are online only for a moment.
  */
 import { parseArgs } from "@std/cli";
 import {
@@ -73,7 +74,7 @@ export async function main(args: readonly string[]): Promise<number> {
 
 function refuseFlag(flag: string): never {
   const known =
-    "--seeds, --first, --jobs, --seed, --faults, --links, --slow, --contest, --losers, --locks, --changes, --packs, --hidden, --site, --deploys and --verbose";
+    "--seeds, --first, --jobs, --seed, --faults, --links, --slow, --contest, --losers, --locks, --changes, --packs, --hidden, --site, --deploys, --private and --verbose";
   console.error(`Unknown flag ${flag}; there are ${known}.`);
   Deno.exit(2);
 }

@@ -11,6 +11,7 @@ import { firstPosition } from "../../ring/membership/position.ts";
 import type { Circle, Compare, Forward, MemberMessage } from "../../ring/message.ts";
 import type { FileRequest, Input, RecordWrite, SavedRing } from "../../ring/step.ts";
 import { HeardRecords } from "./heard_records.ts";
+import { NamedLacks } from "./named_lacks.ts";
 import { Circulation, LinkChecks } from "./traffic.ts";
 import { assertCheck } from "../failure.ts";
 import { Changes, isOfChange } from "./changes.ts";
@@ -69,6 +70,7 @@ export class Checks {
   readonly changes: Changes;
   readonly firstFiles: FirstFileChecks;
   readonly heard: HeardRecords;
+  readonly named: NamedLacks;
   readonly locks: Locks;
   readonly links: LinkChecks;
   readonly #circulation: Circulation;
@@ -97,6 +99,7 @@ export class Checks {
     this.changes = new Changes(world);
     this.firstFiles = new FirstFileChecks(world);
     this.heard = new HeardRecords(world);
+    this.named = new NamedLacks(world);
     this.locks = new Locks(world);
     this.links = new LinkChecks(world);
     this.#circulation = new Circulation(world);
@@ -246,6 +249,7 @@ export class Checks {
   onWrite(server: Server, { record }: RecordWrite): void {
     this.changes.handleStore(server, record);
     if (this.#world.sitePlaces.length > 0) this.heard.handleStore(record);
+    if (this.#world.privateNames.length > 0) this.named.handleStore(record);
     if (!isOfChange(record.name)) this.history.handleStore(server.disk, record);
     this.conditions.handleStore(record);
     this.tombstones.handleStore(server, record);
@@ -309,6 +313,7 @@ export class Checks {
     this.conditions.handleAnswer(server, answering);
     this.changes.handleAnswer(server, answering);
     if (this.#world.sitePlaces.length > 0) this.heard.handleAnswer(server, answering);
+    if (this.#world.privateNames.length > 0) this.named.handleAnswer(server, answering);
     if (isOfChange(ask.item)) return;
     if (type === "GET" || status === 404) this.history.handleRead(server, answering);
     else this.history.handleWrite(server, answering);

@@ -9,6 +9,7 @@ import { fileMutants } from "./file_mutants.ts";
 import { linkMutants } from "./link_mutants.ts";
 import { memberMutants } from "./member_mutants.ts";
 import type { Mutant } from "./mutant.ts";
+import { privateMutants } from "./private_mutants.ts";
 import { siteMutants } from "./site_mutants.ts";
 import { versionMutants } from "./version_mutants.ts";
 
@@ -23,6 +24,7 @@ export const mutants: readonly Mutant[] = [
   ...changeMutants,
   ...siteMutants,
   ...dueMutants,
+  ...privateMutants,
   ...certificateMutants,
   ...http2Mutants,
 ];

@@ -1,0 +1,224 @@
+/**
+ * Checks a server that lacks private files: in its reserve, on a full disk, or after a broken catch-up. Whether it has
+ * to know a record follows from messages and disks alone.
+ *
+ * A server has to know a record if it was live when the write was acknowledged, or if the record was in a list of which
+ * it has received each page in time. That outlasts a restart, unless its log was lost.
+ *
+ * - `replaced`: it never answers with an older record, and says 404 only for a deletion.
+ * - `partial`: while it claims to know the names of a member, it knows all that the member had when they last met. The
+ *   shell acts on whole folders then.
+ * - `needless`: it makes that claim after a complete list, and keeps it when it is left alone, also after a restart.
+ *   Alone, it answers at once for each file that it has stored.
+ */
+import { changeName, type FileRecord } from "../../ring/file_record.ts";
+import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
+import type { MemberMessage } from "../../ring/message.ts";
+import { pageTimeoutMs } from "../../ring/repair/pull.ts";
+import type { Stamp } from "../../ring/stamp.ts";
+import type { Effect, Input } from "../../ring/step.ts";
+import type { Disk } from "../disk.ts";
+import { assertCheck } from "../failure.ts";
+import type { Process } from "../process.ts";
+import type { Server } from "../server.ts";
+import type { World } from "../world.ts";
+import type { Answering } from "./checks.ts";
+
+/** How long a server may take to handle the last page of a list beside the syncs of its disk, in milliseconds. */
+const quietMs = 300;
+
+/** A list of all files that is arriving. */
+interface List {
+  readonly process: Process;
+  readonly source: MemberId;
+  readonly begunAt: number;
+  readonly records: FileRecord[];
+  /** The page that was asked for last, and when that request times out. */
+  request: { readonly sequence: number; readonly until: number };
+}
+
+/** A step of a process. */
+interface Step {
+  readonly process: Process;
+  readonly message: MemberMessage | undefined;
+  readonly effects: readonly Effect[];
+}
+
+/** The facts about one disk. They outlast its processes. */
+interface Account {
+  /** The newest record of each name that it has to know, and since when. */
+  readonly known: Map<string, { readonly record: FileRecord; readonly at: number }>;
+  /** The last list that each member has begun for this server, and the acknowledged records that it had then. */
+  readonly met: Map<MemberId, { readonly list: List; readonly records: readonly FileRecord[] }>;
+  /** The members that have listed everything, with no event since that may end the names; and for which process. */
+  readonly listed: Map<MemberId, Process>;
+  list?: List;
+  /** The time of the last event that may have broken a list off. */
+  disturbedAt: number;
+  /** The other members after the last step. */
+  others: readonly Member[];
+}
+
+/** Checks the servers of a world with private files. */
+export class NamedLacks {
+  readonly #world: World;
+  readonly #accounts = new Map<Disk, Account>();
+  /** The private records of each write that a server has tried to store. */
+  readonly #writes = new Map<Stamp, readonly FileRecord[]>();
+  readonly #acknowledgedAt = new Map<Stamp, number>();
+  /** The greatest stamp among these writes for each name, and the greatest one of a deletion. */
+  readonly #newest = new Map<string, Stamp>();
+  readonly #deletions = new Map<string, Stamp>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  /** Handles a record that a server is about to store. */
+  handleStore(write: FileRecord): void {
+    const records = this.#world.checks.changes.recordsIn(write).filter((record) => this.#isPrivate(record));
+    if (write.name === changeName || !this.#writes.has(write.stamp)) this.#writes.set(write.stamp, records);
+    for (const { name, stamp, deleted } of records) {
+      if (stamp > (this.#newest.get(name) ?? "")) this.#newest.set(name, stamp);
+      if (deleted && stamp > (this.#deletions.get(name) ?? "")) this.#deletions.set(name, stamp);
+    }
+  }
+
+  /** A disk has lost its log of private due records. */
+  handleLostLog(disk: Disk): void {
+    const { known, listed } = this.#accountOf(disk);
+    known.clear();
+    listed.clear();
+  }
+
+  /** Handles a step whose effects are performed. */
+  handleStep({ process, disk, name }: Server, { input, effects }: { input: Input; effects: readonly Effect[] }): void {
+    if (process === undefined) return;
+    const account = this.#accountOf(disk);
+    const message = input.type === "message" ? input.message : undefined;
+    const { list } = account;
+    const isAwaited = list?.process === process && this.#world.now < list.request.until;
+    if (isAwaited && message?.type === "PAGE" && list.request.sequence === message.sequence) {
+      if (list.records.push(...message.records) === message.records.length) this.#noteMeeting(account, list);
+      if (message.next === undefined) {
+        this.#world.schedule(quietMs + 3 * this.#world.syncMsMax, () => this.#noteList(account, list));
+      }
+    }
+    this.#noteEvents(account, { process, message, effects });
+    for (const effect of effects) {
+      if (effect.type !== "send" || effect.message.type !== "COMPARE" || effect.message.within !== undefined) continue;
+      const { to: source, after, sequence, member } = effect.message;
+      const request = { sequence, until: this.#world.now + pageTimeoutMs };
+      if (member.status !== "joining") delete account.list;
+      else if (after === "") account.list = { process, source, begunAt: this.#world.now, records: [], request };
+      else if (account.list !== undefined) account.list.request = request;
+    }
+    for (const id of account.listed.keys()) {
+      assertCheck(process.knowsNamesAt(id), "needless", () => `${name} has a whole list of ${id}, but not its names`);
+    }
+  }
+
+  /** Looks for the events of a step that break a list off, or after which a server needs a new one. */
+  #noteEvents(account: Account, { process, message, effects }: Step): void {
+    const { listed, others: before } = account;
+    const others = account.others = process.members.filter((member) => member.id !== process.id && isLive(member));
+    const isNew = ({ id, incarnation }: Member) =>
+      !before.some((one) => one.id === id && one.incarnation === incarnation);
+    const gone = before.filter(({ id }) => !others.some((one) => one.id === id));
+    const theirs = message !== undefined && "members" in message ? message.members : undefined;
+    const hasMissed = message?.type === "MISSED" || theirs?.some((one) => one.id === process.id && !isLive(one)) ||
+      (message !== undefined && others.some(isNew)) || gone.some(({ id }) => !listed.has(id));
+    const isBack = message !== undefined && listed.values().some((lister) => lister !== process);
+    const lacksList = effects.some((effect) => effect.type === "fetch" && effect.record.name === changeName);
+    if (hasMissed || isBack || lacksList) listed.clear();
+    const isWritten = message?.type === "FORWARD" && message.errand.type === "WRITE";
+    if (hasMissed || gone.length > 0 || isWritten || process.hasWriteInFlight) account.disturbedAt = this.#world.now;
+  }
+
+  #noteMeeting({ met }: Account, list: List): void {
+    const { source, begunAt } = list;
+    const records = this.#world.servers.find(({ disk }) => disk.id === source)?.disk.records ?? [];
+    const isOlder = (record: FileRecord) => (this.#acknowledgedAt.get(record.stamp) ?? Infinity) < begunAt;
+    met.set(source, { list, records: records.filter((record) => this.#isPrivate(record) && isOlder(record)) });
+  }
+
+  #noteList(account: Account, list: List): void {
+    const { process, source, begunAt, records } = list;
+    const isWhole = process.state === "running" && account.disturbedAt < begunAt &&
+      this.#world.previouslyDisturbedAt < begunAt;
+    if (!isWhole || (this.#world.sitePlaces.length > 0 && !process.hasFirstFiles)) return;
+    account.listed.set(source, process);
+    for (const record of records.filter((record) => this.#isPrivate(record))) this.#note(account, record);
+  }
+
+  #note({ known }: Account, record: FileRecord): void {
+    if (record.stamp > (known.get(record.name)?.record.stamp ?? "")) {
+      known.set(record.name, { record, at: this.#world.now });
+    }
+  }
+
+  /** Checks an answer. */
+  handleAnswer(server: Server, answering: Answering): void {
+    const { ask, answer: { status, stamp = "" }, process } = answering;
+    if (ask.type === "GET") return this.#handleRead(server, answering);
+    if (status >= 300) return;
+    this.#acknowledgedAt.set(stamp, this.#world.now);
+    const live = new Set(process.members.filter(isLive).map(({ id }) => id));
+    for (const { disk } of this.#world.servers.filter(({ disk }) => live.has(disk.id))) {
+      for (const record of this.#writes.get(stamp) ?? []) this.#note(this.#accountOf(disk), record);
+    }
+  }
+
+  #handleRead(server: Server, answering: Answering): void {
+    const { ask: { item }, askedAt, answer: { status, stamp = "" }, knew, process } = answering;
+    const { disk, name } = server;
+    if (!this.#isPrivate({ name: item })) return;
+    const isAlone = knew.live.size === 1 && process.isAlive;
+    if (isAlone) this.#assertWhole(server, process);
+    assertCheck(
+      !isAlone || status !== 503 || knew.stamp === undefined || knew.stamp !== this.#newest.get(item),
+      "needless",
+      () => `${name} is alone and has the newest "${item}", but answered 503`,
+    );
+    const { record, at = Infinity } = this.#accountOf(disk).known.get(item) ?? {};
+    if (record === undefined || at >= askedAt) return;
+    if (isAlone && record.stamp > (knew.stamp ?? "")) {
+      this.#world.statistics.countSituation("a lone server is asked for a private file that it lacks");
+    }
+    assertCheck(
+      status === 200 ? stamp >= record.stamp : status !== 404 || (this.#deletions.get(item) ?? "") >= record.stamp,
+      "replaced",
+      () => `${name} answered GET "${item}" with ${status} ${stamp}, after it had heard of ${record.stamp}`,
+    );
+  }
+
+  /** Checks a lone server that would list its folders, as it counts files of no member without their names. */
+  #assertWhole({ disk, name }: Server, process: Process): void {
+    const holders = process.completeness?.onlyAt ?? [];
+    if (!holders.every(({ id }) => process.knowsNamesAt(id))) return;
+    const isLacking = ({ name, stamp }: FileRecord) => stamp > (disk.look(name)?.stamp ?? "");
+    for (const [id, { list, records }] of this.#accountOf(disk).met) {
+      // A list that has broken off before a missing file leaves no trace on the disk.
+      const isRemembered = list.process === process ||
+        list.records.some((record) => this.#isPrivate(record) && record.size > 0 && isLacking(record));
+      if (!isRemembered || !process.knowsNamesAt(id)) continue;
+      const unknown = records.find((record) => isLacking(record) && !process.hasDue(record));
+      assertCheck(
+        unknown === undefined,
+        "partial",
+        () => `${name} lists its folders without "${unknown?.name}" of ${id}`,
+      );
+    }
+  }
+
+  #isPrivate({ name }: Pick<FileRecord, "name">): boolean {
+    return this.#world.privateNames.includes(name);
+  }
+
+  #accountOf(disk: Disk): Account {
+    const account = this.#accounts.get(disk) ??
+      { known: new Map(), met: new Map(), listed: new Map(), disturbedAt: -Infinity, others: [] };
+    this.#accounts.set(disk, account);
+    return account;
+  }
+}
