@@ -14,6 +14,7 @@
  */
 import { type Answer, answerNotFound } from "../effects.ts";
 import { changeName, describeFile, type FileRecord } from "../file_record.ts";
+import type { MemberId } from "../membership/member.ts";
 import type { Circle, Command, Find } from "../message.ts";
 import type { Parts } from "../parts.ts";
 import type { FetchedFile } from "../repair/file_recovery.ts";
