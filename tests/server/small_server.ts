@@ -1,4 +1,6 @@
 /** A small rented server, and a large one at home. The rented one lacks each {@linkcode large} file. */
+import { assertEquals } from "@std/assert";
+import { Buffer } from "node:buffer";
 import { RingClient } from "../../lib/client/client.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
 import { type Owner, testAsOwner } from "../cli/owner.ts";
@@ -52,4 +54,36 @@ export async function untilRented(owner: Owner, status: "joining" | "alive"): Pr
 export async function stopHome(owner: Owner): Promise<void> {
   await owner.ring.server(1).stop();
   await untilRented(owner, "alive");
+}
+
+/**
+ * Stores files only at home, does something `meanwhile`, and stops home. The files are padded, but they would fit on the
+ * rented server.
+ */
+export async function makeDue(
+  owner: Owner,
+  texts: Readonly<Record<string, string>>,
+  meanwhile?: () => Promise<unknown>,
+): Promise<void> {
+  const filler = "x".repeat(bytesMax * 0.89);
+  await owner.context().ask((client) => client.put("filler", { size: filler.length, body: Buffer.from(filler) }));
+  await putAtHome(owner, Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, text.padEnd(30_000)])));
+  await untilRented(owner, "joining");
+  await meanwhile?.();
+  await stopHome(owner);
+}
+
+/** Forgets the stopped server at home, and dismisses the problem of its files. */
+export async function giveUpHome(owner: Owner): Promise<void> {
+  assertEquals((await owner.run(`forget ${owner.ring.server(1).address} --yes`)).exitCode, 0);
+  const { health } = await owner.context().ask((client) => client.status({ withHealth: true }));
+  const { id } = health?.problems.find(({ kind }) => kind === "missing") ?? {};
+  assertEquals((await owner.run(`status --dismiss ${id}`)).exitCode, 0);
+  await eventually(() =>
+    owner.context().ask(async (client) => {
+      const lost = new Set<string>();
+      await Array.fromAsync(client.list("", { lost }));
+      return lost.size === 0;
+    })
+  );
 }

@@ -168,7 +168,7 @@ function reportLack(
 ): { readonly kept?: readonly string[]; readonly uncompared?: readonly string[] } {
   const { address, members, compared, completeness } = next.ring.status;
   const server = localAddressOf(address);
-  const kept = next.kept.map(({ name }) => name).filter((name) => !isInternalFile(name));
+  const kept = next.kept.map(({ name }) => name).filter((name) => !isInternalFile(name) && !next.outdated.has(name));
   // A server that is full or catching up has passed on the list of one that is alive.
   const uncompared = members.filter(({ id }) => completeness?.uncompared.includes(id))
     .filter(({ status }) => compared === undefined || status !== "alive")

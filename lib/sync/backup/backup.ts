@@ -14,7 +14,8 @@
  */
 import { dirname, resolve } from "node:path";
 import type { Remote } from "../../client/remote.ts";
-import { quotePath } from "../../protocol/records/name.ts";
+import { RingError } from "../../client/ring_error.ts";
+import { quotePath, quoteText } from "../../protocol/records/name.ts";
 import { readableNames } from "../../runtime/system/files.ts";
 import { type DiskRules, findDiskRules, pathOn } from "../folder/disk_paths.ts";
 import { assertDiskMounted } from "../folder/known_disks.ts";
@@ -97,7 +98,8 @@ async function writeBackup(context: Remote & Report, options: BackupOptions): Pr
   const result = await backup.update({ yes });
   const finished = await finishBackup(folder);
   // An earlier backup may have the last good copy of a file that this one lacks.
-  const deletedBackups = backup.isComplete ? backupsToDelete([...earlier, finished], series) : [];
+  const isComplete = backup.isComplete && result.next.outdated.size === 0;
+  const deletedBackups = isComplete ? backupsToDelete([...earlier, finished], series) : [];
   for (const path of deletedBackups) {
     removeFolder(path);
     context.print(`deleted the backup ${path}`);
@@ -173,6 +175,10 @@ class Backup {
       // The next backup finds out whether they were deleted.
       for (const file of gone) {
         await keepFile(this.#folder, { file: { ...file, isPending: true }, sources: this.#sources });
+      }
+      for (const name of next.outdated) {
+        const reason = "no live server has its newest content. The backup keeps the older one";
+        this.#tally.fail({ name }, new RingError("unavailable", `Cannot get ${quoteText(name)}: ${reason}`));
       }
       this.#folder.makeFolders(disk, this.#tally);
       // All its folders are new.

@@ -4,6 +4,7 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
+import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { markerLine } from "../../protocol/internal_files/marker.ts";
 import { copiedFolders, internalNames, kindOf, placeOf } from "../../protocol/internal_files/names.ts";
@@ -27,6 +28,10 @@ export interface RingFiles {
   readonly tombstones: readonly FileRecord[];
   /** The private files and folders, as in a LIST. */
   readonly places: ReadonlySet<string>;
+  /** The hashes of the contents that no live server has stored. */
+  readonly lost: ReadonlySet<string>;
+  /** The names that were asked for, and have another content now, which the server cannot send. */
+  readonly unavailable: ReadonlySet<string>;
   /** The status of the server after the listing. */
   readonly status: StatusAnswer;
   /** Whether the server knew during the whole listing that it had everything. */
@@ -53,15 +58,20 @@ export async function listRecords(
 /** Lists everything that belongs into a backup, and finds out which of the `known` files were deleted. */
 export async function listRing(client: RingClient, known: readonly BackedFile[]): Promise<RingFiles> {
   const statusBefore = await client.status();
-  const places = new Set<string>();
+  const [places, lost] = [new Set<string>(), new Set<string>()];
   const records = [
-    ...await listRecords(client, "", { places }),
+    ...await listRecords(client, "", { places, lost }),
     ...await collectFiles(client.list(internalNames.privacy)),
   ];
   const names = new Set(records.map(({ name }) => name));
   const tombstones = await findTombstones(
     client,
     new Set(known.map(({ name }) => name).filter((name) => !names.has(name))),
+  );
+  const hashes = new Map(lost.size === 0 ? [] : known.map(({ name, sha256 }) => [name, sha256]));
+  const unavailable = await findUnavailable(
+    client,
+    records.filter(({ name, sha256 }) => lost.has(sha256) && (hashes.get(name) ?? sha256) !== sha256),
   );
   const status = await client.status();
   const { mounts = [] } = status;
@@ -83,12 +93,28 @@ export async function listRing(client: RingClient, known: readonly BackedFile[])
     records: [...records, ...recordsOfPrivacy(status).filter(({ name }) => !names.has(name))],
     tombstones,
     places,
+    lost,
+    unavailable,
     status,
     // A server that catches up passes a LIST on to another one. Each absence raises its incarnation.
     isComplete: [statusBefore, status].every(({ completeness }) => completeness?.isComplete) &&
       incarnationIn(statusBefore) === incarnationIn(status),
     missing,
   };
+}
+
+/** A server may still have a content that it has not stored as a file. */
+async function findUnavailable(client: RingClient, records: readonly FileRecord[]): Promise<ReadonlySet<string>> {
+  const names = new Set<string>();
+  for (const { name } of records) {
+    try {
+      for await (const _ of (await client.get(name, { brief: true })).body);
+    } catch (error) {
+      if (!(error instanceof RingError) || client.closed) throw error;
+      names.add(name);
+    }
+  }
+  return names;
 }
 
 function incarnationIn({ id, members }: StatusAnswer): number | undefined {

@@ -1,7 +1,7 @@
 /**
  * The files of the next backup. This is the only place that lets a file of the last backup go, and it needs a proof:
  *
- * - The server has a record of the name that is not older: the file, or its tombstone.
+ * - The server has a record of the name that is not older: its tombstone, or a file whose content can be fetched.
  * - Or it has no record, knows that it has everything, and `ring gc` has dropped tombstones since the file was written.
  *
  * Every other file is **kept**: the server lacks it, or has an older version. The same goes for the internal files,
@@ -38,6 +38,8 @@ export interface NextFiles {
   readonly current: readonly BackedFile[];
   /** The files that stay as they are in the last backup. */
   readonly kept: readonly BackedFile[];
+  /** The names of those kept files that have a newer content in the ring, which no live server has. */
+  readonly outdated: ReadonlySet<string>;
   /** The private files and folders. */
   readonly places: readonly string[];
 }
@@ -49,8 +51,8 @@ export async function findNextFiles(client: RingClient, last: LastBackup): Promi
   const ids = new Set([...members.map(({ id }) => id), ...completeness?.uncompared ?? []]);
   const isOtherRing = last.servers?.some((id) => ids.has(id)) === false;
   const kept = isOtherRing ? [] : findKept(last, ring);
-  const keptNames = new Set(kept.map(({ name }) => name));
-  const listed = ring.records.filter(({ name }) => !keptNames.has(name))
+  const keptStamps = new Map(kept.map((file) => [file.name, stampOf(file)]));
+  const listed = ring.records.filter(({ name }) => !keptStamps.has(name))
     .map((record): BackedFile => ({ ...backedFile(record), stamp: record.stamp }));
   const all = [...listed, ...kept];
   // A publication ends when the ring is made private again, and keeps its record.
@@ -64,6 +66,10 @@ export async function findNextFiles(client: RingClient, last: LastBackup): Promi
     isOtherRing,
     current: [...listed.filter(counts), ...missingMarkers(all, ring.places)],
     kept: kept.filter(counts),
+    outdated: new Set(
+      ring.records.filter(({ name, stamp }) => ring.unavailable.has(name) && stamp > (keptStamps.get(name) ?? stamp))
+        .map(({ name }) => name),
+    ),
     places: [
       ...ring.places,
       ...closed.flatMap(({ name }) => placeOf(name) ?? []),
@@ -75,7 +81,7 @@ export async function findNextFiles(client: RingClient, last: LastBackup): Promi
 /** The files of the last backup that may not go. */
 function findKept(
   last: LastBackup,
-  { records, tombstones, status: { completeness }, isComplete }: RingFiles,
+  { records, tombstones, lost, unavailable, status: { completeness }, isComplete }: RingFiles,
 ): BackedFile[] {
   const byName = new Map([...tombstones, ...records].map((record) => [record.name, record]));
   const { lacking = 0, collectedUpTo = "" } = completeness ?? {};
@@ -84,6 +90,8 @@ function findKept(
     if (record === undefined) return isComplete && !file.isLost && stampOf(file) <= collectedUpTo;
     // A full server stores the tombstone of a moved file, and may have no space for the new name.
     if (record.deleted && contents?.has(file.sha256) === false && isMove(record)) return false;
+    const isLacking = unavailable.has(file.name) || (lost.has(record.sha256) && record.stamp === file.stamp);
+    if (isLacking && !file.isPending) return false;
     return record.stamp >= stampOf(file) || (file.stamp === undefined && isSame(file, record));
   };
   return last.files.filter((file) => !mayGo(file, byName.get(file.name)) && isThere(file, last))

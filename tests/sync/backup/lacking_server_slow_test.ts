@@ -3,6 +3,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { cpSync } from "node:fs";
 import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { RingClient } from "../../../lib/client/client.ts";
+import { PrivateDue } from "../../../lib/ring/repair/private_due.ts";
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { makeBackup } from "../../../lib/sync/backup/backup.ts";
@@ -132,17 +133,21 @@ testWithServers(
   },
 );
 
-testWithServers("a backup keeps a moved file if the server has only its tombstone", async (owner, servers) => {
-  const { address } = await servers.start("a");
-  await put(owner, { large });
-  await owner.run("backup ~/b");
-  await moveFiles(owner.context(), { from: "large", to: "moved" });
-  await joinFull(owner, servers, address);
-  await servers.stop("a");
-  await servers.untilAlone();
-  await owner.run("backup ~/b");
-  assertEquals(await textsIn(owner, "b"), { large });
-});
+for (const name of ["moved", "large"]) {
+  const knowledge = name === "moved" ? "its new name" : "only its tombstone";
+  testWithServers(`a backup keeps a moved file if the server has ${knowledge}`, async (owner, servers) => {
+    using _ = name === "moved" ? undefined : replaceMethod(PrivateDue.prototype, "hasSpaceFor", () => () => false);
+    const { address } = await servers.start("a");
+    await put(owner, { large });
+    await owner.run("backup ~/b");
+    await moveFiles(owner.context(), { from: "large", to: "moved" });
+    await joinFull(owner, servers, address);
+    await servers.stop("a");
+    await servers.untilAlone();
+    await owner.run("backup ~/b");
+    assertEquals(await textsIn(owner, "b"), { [name]: large });
+  });
+}
 
 testWithServers(
   "a healthy ring follows a deletion after gc without a word, also at a new server",
