@@ -33,12 +33,17 @@ export interface SavedPrivateDue {
 }
 
 /** The private due records as the shell reads them. */
-export type PrivateDueView = Pick<PrivateDue, "isEmpty" | "size" | "names" | "records" | "has" | "touched">;
+export type PrivateDueView = Pick<
+  PrivateDue,
+  "isEmpty" | "size" | "names" | "records" | "has" | "touched" | "changeCount"
+>;
 
 /** The private due records of one server. */
 export class PrivateDue extends DueSet {
   /** The names whose due records have changed or ended in this step. */
   touched: string[] = [];
+  /** Counts the due records that have come or were dropped. Those that the disk has got do not count. */
+  changeCount = 0;
   /** Whether a change has to be logged before the next message is sent. */
   isUnsaved = false;
   /** The names whose entries are not in the log yet. */
@@ -125,6 +130,7 @@ export class PrivateDue extends DueSet {
   }
 
   protected noteChange(name: string): void {
+    this.changeCount++;
     this.#changed.add(name);
     this.touched.push(name);
     this.isUnsaved = true;

@@ -35,6 +35,8 @@ export interface FedStore {
   readDigests(): Digests;
   /** Whether it has a file or a tombstone of this name. */
   hasRecord(name: string): boolean;
+  /** A text that changes when a list may differ without a write: due records have come or gone, or their holders. */
+  readDueState?(): string;
 }
 
 /** The latest changes of one server. */
@@ -51,6 +53,7 @@ export class ChangeFeed {
   #isInBatch = false;
   #listChanges = 0;
   #askedAt = 0;
+  #dueState: string | undefined;
   #unsubscribe: (() => void) | undefined;
   #changed = Promise.withResolvers<void>();
   #isClosed = false;
@@ -69,12 +72,14 @@ export class ChangeFeed {
   ): Promise<WatchAnswer> {
     this.#unsubscribe ??= this.#activity.subscribe((event) => this.#handleEvent(event));
     this.#askedAt = performance.now();
+    this.checkDue();
     const [id, text] = after.split("-");
     const place = Number(text);
     if (id !== this.#id || !(place >= this.#dropped && place <= this.#end)) return this.#missed();
     if (place === this.#end) {
       await this.#waitForChange();
       this.#askedAt = performance.now();
+      this.checkDue();
       if (place < this.#dropped) return this.#missed();
     }
     const start = place - this.#dropped;
@@ -88,6 +93,15 @@ export class ChangeFeed {
     const isDropped = (name: string) => !this.#store.hasRecord(name);
     if (found.length < changed.length && changed.some(isDropped)) return this.#missed();
     return this.#answer(found, place + names.length);
+  }
+
+  /** Lets all clients compare their files again if the due records have changed: the store does not report these. */
+  checkDue(): void {
+    const [before, state] = [this.#dueState, this.#store.readDueState?.()];
+    this.#dueState = state;
+    if (before === undefined || before === state) return;
+    this.#dropCursors();
+    this.#wake();
   }
 
   /** Ends all waits, as the server stops. */
@@ -163,7 +177,10 @@ export class ChangeFeed {
   #forget(): void {
     this.#unsubscribe?.();
     this.#unsubscribe = undefined;
-    // Older cursors become invalid.
+    this.#dropCursors();
+  }
+
+  #dropCursors(): void {
     this.#dropped = this.#end + 1;
     this.#names = [];
     this.#digests = undefined;

@@ -26,5 +26,7 @@ export class Dismissal implements Job {
 
   run(): void {
     this.#driver.handle({ type: "giveUpDue" });
+    // Mirrors then send their copies of these files.
+    this.#backend.feed.checkDue();
   }
 }

@@ -27,7 +27,7 @@ import { prepareFolders, receiveFolders, sendFolders } from "./folders/empty_fol
 import { closeLost, notePlacePrivacy } from "./folders/private_folders.ts";
 import { assertPlaceExists } from "./folders/renamed_folders.ts";
 import { reportSplitFolders } from "./folders/renamed_here.ts";
-import { withCarriedFiles } from "./folders/whole_moves.ts";
+import { holdBackLacking, withCarriedFiles } from "./folders/whole_moves.ts";
 import { noteMissingFiles, noteMissingPlaces } from "./no_site_folder/missing_private.ts";
 import { Bookkeeping, type Content, type Contents, type MirrorParts } from "./note/bookkeeping.ts";
 import { Evidence } from "./note/evidence.ts";
@@ -248,12 +248,12 @@ export class Mirror {
     await this.#books.save();
     this.#evidence.settle();
     const foldersMs = await sendFolders(this.#parts, this.#names);
-    const isOpen = (name: string) => !this.#books.is(name, "withheld");
+    const isOpen = (name: string) => !this.#books.waitsForOthers(name);
     const isEqual = !folder.changed.keys().some(isOpen) && !ring.changed.keys().some(isOpen) &&
       this.#transfers.fileCount + folder.changedFolders.size + ring.markers.size === 0 &&
       ring.isReady && !ring.hasLost;
     const isUnsent = (name: string) => folder.isWriting(name) || !this.#books.is(name, "held");
-    this.#stuck.refresh(due.waiting.filter((name) => folder.changed.has(name) && isUnsent(name)));
+    this.#stuck.refresh(due.waiting.filter((name) => folder.changed.has(name) && isOpen(name) && isUnsent(name)));
     const stuck = this.#stuck.reasons;
     this.#reporter.noteTurn({ isIdle: isEqual, stuck, busyCount: this.#stuck.busyCount });
     if (stuck.keys().some((name) => folder.changed.has(name) && isOpen(name))) {
@@ -267,7 +267,8 @@ export class Mirror {
     }
     if (stuck.size === 0) writer.dropParts();
     // The next start has to list the ring again to find the files that are left there.
-    const hasLeft = this.#books.namesIn("leftInRing").length + this.#books.namesIn("withheld").length > 0;
+    const hasLeft = ring.lacking.size > 0 ||
+      this.#books.namesIn("leftInRing").length + this.#books.namesIn("withheld").length > 0;
     state.noteFact("digest", hasLeft ? "" : ring.digest);
     if (ring.connection !== undefined) this.#tellEqual([...stuck.keys()]);
     if (writer.hasReplaced || this.#stuck.hasUndecided) return lookMs.busy;
@@ -325,7 +326,8 @@ export class Mirror {
     await this.#unsent.findHidden(plan.ring);
     reportSplitFolders(plan, this.#parts);
     await reportRepositories(entries, { parts: this.#parts });
-    const allowed = await holdBackLasting(plan.ring, { entries, books: this.#books, parts: this.#parts });
+    const possible = holdBackLacking(plan.ring, { parts: this.#parts, books: this.#books });
+    const allowed = await holdBackLasting(possible, { entries, books: this.#books, parts: this.#parts });
     // These come first, as the other steps overwrite the state of their old names. The next plan has the rest.
     if (await this.#ringChanges.beginRenamed(allowed, contents)) return alarm.ring();
     await forEachInTurns(plan.notes, ({ name, record }) => {

@@ -240,7 +240,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "a mirror lets deleted files return when a server is restored",
     rule: "equal",
     file: "lib/sync/mirror/notice/mirrored_ring.ts",
-    find: "record !== undefined && isBaseOf(record, { synced: state.find(name), status })",
+    find: "record !== undefined && (wasDue || isBaseOf(record, { synced, status }))",
     replace: "false",
   },
   {

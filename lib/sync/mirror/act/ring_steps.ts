@@ -62,7 +62,8 @@ export async function stepsToSend(
         { old: { ...deletionFor(removal, folders.factsOfMove({ from: removal.name, to: put.name })), isMoved: true } }),
     };
     // Older servers accept only contents that a client with a key has sent.
-    const step: Step = source !== undefined && (!hasKey || put.successor !== undefined)
+    const isSent = hasKey || ring.lacking.has(put.from ?? "");
+    const step: Step = source !== undefined && (!isSent || put.successor !== undefined)
       ? { type: "copy", ...base, content: { ...fields, sha256, size: upload.size } }
       : {
         ...upload,

@@ -12,6 +12,7 @@
 import { foldersOf, foldersOfAll, isHeadersFile } from "../../../protocol/records/name.ts";
 import { databaseOf, filesOfDatabase } from "../../../protocol/records/sqlite_files.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
+import { LocalError } from "../../local_error.ts";
 import { type Group, groupSteps } from "../act/transfers.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { unknownChangeTime } from "../note/state.ts";
@@ -54,6 +55,32 @@ export async function withCarriedFiles(
     for (const move of moves) steps.add(move);
   }
   return [...steps];
+}
+
+/**
+ * Postpones the steps of a renamed folder that has a file which neither a live server nor this folder has. The ring
+ * would refuse the move, and with it all other files of its batch.
+ */
+export function holdBackLacking(
+  steps: readonly RingStep[],
+  { parts, books }: { parts: MirrorParts; books: Bookkeeping },
+): readonly RingStep[] {
+  const { lacking } = parts.ring;
+  if (lacking.size === 0) return steps;
+  const removed = steps.flatMap(({ type, name }) => type === "remove" ? name : []);
+  const renamings = new FolderIdentities(parts).findUnsentRenamings(removed);
+  if (renamings.size === 0) return steps;
+  // A file that is deleted or uploaded needs no content of the ring, but a carried one does.
+  const settled = new Set(removed);
+  for (const step of steps) if (step.type === "put" && step.successor !== undefined) settled.delete(step.from ?? "");
+  const held = new Set(lacking.keys().flatMap((name) => settled.has(name) ? [] : renamingsOf(name, renamings)));
+  return steps.filter(({ name }) => {
+    const renaming = held.values().find(({ from, to }) => name.startsWith(`${from}/`) || name.startsWith(`${to}/`));
+    if (renaming === undefined) return true;
+    const text = `${renaming.from}/ is not renamed in the ring yet, as no live server has some of its files`;
+    books.postpone(name, new LocalError(text));
+    return false;
+  });
 }
 
 /** Lets the files move along whose old names a new folder uses. The next plan sends the new files of these names. */

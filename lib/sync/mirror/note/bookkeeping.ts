@@ -1,5 +1,6 @@
 /** The bookkeeping of a mirror: one record for each name that is not equal on both sides yet. */
 import type { Remote } from "../../../client/remote.ts";
+import { RingError } from "../../../client/ring_error.ts";
 import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
 import { databaseOf, filesOfDatabase, isLog } from "../../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
@@ -32,6 +33,12 @@ import type { FileFacts, MirrorState, SyncedFile } from "./state.ts";
  */
 const postponedMsMin = 5000;
 const postponedMsMax = 80_000;
+
+/** How long a file waits whose content no live server has, in milliseconds. The wait ends with that lack. */
+const lackingMs = 3_600_000;
+
+/** The errors of a step that needs such a content, or that expects a record which the server lacks. */
+const lackingKinds: readonly RingError["kind"][] = ["unavailable", "conflict", "notFound"];
 
 /** How many names are saved without a pause. */
 const savedNamesMax = 2500;
@@ -96,8 +103,8 @@ export interface Pending {
   readonly progress: Progress;
   /** The last hash: a file is not read again while it waits. */
   readonly hashed?: Pick<Content, "sha256" | "facts"> | undefined;
-  /** The last failure: its time, how long the name waits after it, and why. */
-  readonly failure?: { readonly at: number; readonly ms: number; readonly reason: WaitReason };
+  /** The last failure: its time, how long the name waits after it, and why. Without a reason, it is `lacking`. */
+  readonly failure?: { readonly at: number; readonly ms: number; readonly reason?: WaitReason };
   readonly doubt?: Doubt | undefined;
   /** The old name in a move that the ring has not made yet. Another mirror may have moved that name first. */
   readonly movedFrom?: string | undefined;
@@ -318,7 +325,17 @@ export class Bookkeeping {
   postpone(name: string, error: unknown): void {
     if (error instanceof FileChangedError) this.planAgain(name);
     else if (error instanceof NoSpaceError) this.#wait(name, error);
-    else this.#wait(name, this.#parts.notes.explain(name, error), { error });
+    else if (this.#parts.ring.lacking.has(name) && error instanceof RingError && lackingKinds.includes(error.kind)) {
+      // `stuck_files.ts` reports all these files in one line.
+      this.note(name, { failure: { at: this.#parts.clock.now(), ms: lackingMs } });
+    } else this.#wait(name, this.#parts.notes.explain(name, error), { error });
+  }
+
+  /** Whether a name waits for the user, or for a server that is off. All other files may be equal meanwhile. */
+  waitsForOthers(name: string): boolean {
+    const { progress, failure } = this.of(name);
+    if (progress.type === "withheld") return true;
+    return failure !== undefined && failure.reason === undefined && this.isPostponed(name, this.#parts.clock.now());
   }
 
   /** Lets a file wait for the user, as it may have been purged or deleted, or was ignored under its former name. */
@@ -338,8 +355,8 @@ export class Bookkeeping {
   }
 
   #wait(name: string, reason: WaitReason, { error }: { readonly error?: unknown } = {}): void {
-    const before = this.of(name).failure?.ms;
-    const ms = before === undefined ? postponedMsMin : Math.min(2 * before, postponedMsMax);
+    const before = this.of(name).failure;
+    const ms = before?.reason === undefined ? postponedMsMin : Math.min(2 * before.ms, postponedMsMax);
     this.note(name, { failure: { at: this.#parts.clock.now(), ms, reason } });
     if (typeof reason === "string") this.#parts.notes.reportWaiting(name, { text: reason, error });
   }
@@ -383,6 +400,7 @@ export class Bookkeeping {
     return [name, databaseOf(name)].some((waiting) => {
       const wait = this.of(waiting).failure;
       return wait !== undefined && now < wait.at + wait.ms &&
+        (wait.reason !== undefined || this.#parts.ring.lacking.has(waiting)) &&
         filesOfDatabase(name).every((file) => this.#parts.folder.changedAt(file) <= wait.at);
     });
   }

@@ -58,6 +58,9 @@ export class MirroredRing {
   lastCarrier = "";
   /** The names that the ring has lost, until {@linkcode takeLost}. */
   readonly #lost: string[] = [];
+  #lacking = new Map<string, Stamp>();
+  /** Whether the server has said, at the last comparison, that it lacks files whose names it does not know. */
+  #isPartial = false;
   readonly #remote: Remote;
   readonly #path: string;
   readonly #prefix: string;
@@ -122,6 +125,14 @@ export class MirroredRing {
   /** Whether the server has had the state's record of a file, and has reported each change of it since. */
   hasShown(name: string): boolean {
     return !this.#unseen.has(name);
+  }
+
+  /**
+   * The files whose newest content no live server has, with its stamp. The server that has it may return, so the mirror
+   * does not send them again. They are lost only when the owner dismisses the problem.
+   */
+  get lacking(): ReadonlyMap<string, Stamp> {
+    return this.#lacking;
   }
 
   /** Whether the ring has lost files that are not planned yet. */
@@ -268,8 +279,12 @@ export class MirroredRing {
             onAnswer();
             const isDue = answer.listChanges !== listChanges || this.#clock.now() - this.#serversAt >= serversMs;
             if (!this.#isReceiving && isDue) {
+              const [status, hasOtherServers] = [await client.status(), answer.listChanges !== listChanges];
               ({ listChanges } = answer);
-              this.#noteServers(client, await client.status());
+              this.#noteServers(client, status);
+              // The feed does not report the repair of a content, nor the dismissal of a lack without names.
+              const mayHaveEnded = hasOtherServers || (this.#isPartial && !status.isPartial);
+              if (this.#lacking.size > 0 && mayHaveEnded) await this.compare(client);
             }
           }
         });
@@ -311,7 +326,7 @@ export class MirroredRing {
     this.#mounts = mounts;
     // The digest alone does not prove it: it returns to an earlier value if a file was added, deleted, and its
     // tombstone dropped.
-    const isKnown = digest === this.#state.fact("digest") && this.#changed.size === 0;
+    const isKnown = digest === this.#state.fact("digest") && this.#changed.size + this.#lacking.size === 0;
     if (!isKnown) await this.#compareAll(client, status);
     // An older server does not report markers, and an older mirror has not read them: the digest does not tell.
     if (!dryRun) await this.#compareMarkers(client, status);
@@ -337,9 +352,14 @@ export class MirroredRing {
     await forEachInTurns(state.names(), (name) => missing.add(name));
     const older = new Map<string, FileRecord>();
     const outdated = new Map(this.#changed);
-    for await (const record of client.list(this.#prefix, { tombstones: true })) {
+    const [lacking, unstored] = [new Map<string, Stamp>(), new Set<string>()];
+    for await (const record of client.list(this.#prefix, { tombstones: true, lost: unstored })) {
       const name = this.localName(record);
       missing.delete(name);
+      if (unstored.has(record.sha256)) lacking.set(name, record.stamp);
+      // The ring has given up a change that the folder has not got.
+      const known = outdated.get(name);
+      if (known !== undefined && known.stamp > record.stamp) this.settle(name, known.stamp);
       outdated.delete(name);
       if (record.stamp < (state.find(name)?.stamp ?? "")) older.set(name, record);
       else this.#noteFound(record);
@@ -370,7 +390,12 @@ export class MirroredRing {
         this.#unseen.add(name);
       } else lost.push(name);
     }
-    // A server that is away may have these changes, but it may never return.
+    // The server may have been left alone since the first status.
+    const isPartial = lost.length > 0 && (status.isPartial ?? (await client.status()).isPartial) === true;
+    const lackedBefore = this.#lacking;
+    [this.#lacking, this.#isPartial] = [lacking, isPartial];
+    // A server that is off has files whose names this one does not know. It may have newer changes of these.
+    for (const name of isPartial ? lost.splice(0) : []) lacking.set(name, state.find(name)?.stamp ?? "");
     if (lost.length === 0) return;
     state.noteFact("ringRestored", "true");
     this.#notes.warn(
@@ -379,7 +404,10 @@ export class MirroredRing {
     );
     for (const name of lost) {
       const record = older.get(name);
-      const isBase = record !== undefined && isBaseOf(record, { synced: state.find(name), status });
+      const synced: Entry["synced"] = state.find(name);
+      // The server has listed the lost change in place of that record.
+      const wasDue = synced?.series === undefined && lackedBefore.has(name);
+      const isBase = record !== undefined && (wasDue || isBaseOf(record, { synced, status }));
       this.#forget(name);
       if (isBase) this.#goBackTo(record);
       else if (record !== undefined) this.#note(record);
@@ -474,6 +502,7 @@ export class MirroredRing {
     if (record.name.startsWith(internalNames.markers)) return this.#noteMarker(record);
     const name = this.localName(record);
     if (name === "" || nameError(name) !== undefined) return;
+    if (record.stamp > (this.#lacking.get(name) ?? record.stamp)) this.#lacking.delete(name);
     const known = this.#changed.get(name) ?? this.#state.find(name);
     if (known !== undefined && known.stamp >= record.stamp) return;
     const [stamp, contentType] = [this.#texts.share(record.stamp), this.#texts.share(record.contentType)];
@@ -507,7 +536,11 @@ function isBaseOf(
   record: FileRecord,
   { synced, status }: { synced: Entry["synced"]; status: StatusAnswer },
 ): boolean {
-  if (synced?.series === undefined) return status.members.some(({ id }) => id === stampOwner(synced?.stamp ?? ""));
+  if (synced?.series === undefined) {
+    // The second list also has a forgotten server whose files never came.
+    const servers = [...status.members.map(({ id }) => id), ...status.completeness?.uncompared ?? []];
+    return servers.includes(stampOwner(synced?.stamp ?? ""));
+  }
   return record.stamp <= synced.series.after || seriesOf(record)?.first === synced.series.first;
 }
 

@@ -29,6 +29,8 @@ export async function withAncestry(entries: readonly Entry[], parts: MirrorParts
   await forEachInTurns(entries.filter(isContested), (entry) => {
     const { name, local, synced, remote } = entry;
     if (synced !== undefined && remote.stamp < synced.stamp) return;
+    // The versions are on the server that is off, too. The name is planned again when that is back.
+    if (ring.lacking.has(name)) return;
     if (local.sha256 !== synced?.sha256) {
       if (!remote.deleted && remote.stamp !== synced?.stamp) open.push(entry);
     } else {

@@ -7,7 +7,7 @@ import { databaseOf } from "../../../protocol/records/sqlite_files.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { exclusionSentence, ignoreFileName } from "../../folder/excluded_files.ts";
-import { sizeText } from "../../words.ts";
+import { namesText, sizeText } from "../../words.ts";
 import { isSqlite } from "../databases/database_logs.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { internalFolder, obstacles } from "../notice/local_tree.ts";
@@ -39,6 +39,7 @@ export class StuckFiles {
   #waitingSince = new Map<string, number>();
   /** The missing space that the user was told last. */
   #missingBytes = 0;
+  #lackingCount = 0;
 
   constructor(parts: MirrorParts, books: Bookkeeping) {
     this.#parts = parts;
@@ -68,6 +69,9 @@ export class StuckFiles {
       else found.set(name, verdict.reason);
     }
     for (const reason of found.values()) notes.warn(reason);
+    for (const name of this.#findLacking()) {
+      found.set(name, `No live server has the newest content of ${name}: start the server that is off`);
+    }
     const needs = new Map<string, number>();
     for (const [name, reason] of this.#books.reasons()) {
       // The user was told these sentences when their files failed.
@@ -77,6 +81,23 @@ export class StuckFiles {
     const shortage = this.#tellShortage(needs);
     for (const name of needs.keys()) found.set(name, `Cannot get ${name}: ${shortage}`);
     this.reasons = found;
+  }
+
+  /**
+   * The mirrored files whose content no live server has, also those that are in the folder: it may have their last
+   * copy. Tells the user when there are some.
+   */
+  #findLacking(): readonly string[] {
+    const { ring, selection, notes } = this.#parts;
+    const names = ring.lacking.keys().filter((name) => selection.findLeftOut(name) === undefined).toArray();
+    if (names.length > this.#lackingCount) {
+      notes.warn(
+        `No live server has the newest content of ${countText(names.length, "file")}${namesText(names)}. The other ` +
+          "files are synced as usual. Start the server that is off; if it is lost for good, see: ring status",
+      );
+    }
+    this.#lackingCount = names.length;
+    return names;
   }
 
   /** Says how much space is missing for files that need these bytes, if that is news. Returns the reason for each. */
