@@ -79,19 +79,17 @@ export class Reads {
       if (isCurrent && bodyLost !== true && asksAll !== true) return answerWith(own, answer);
       this.lookUp(item, own, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
-        this.#lookAgain({ item, own, find: search.find }, (found) => this.#answerWithFound(found, { ask, answer }));
+        this.#lookAgain({ item, find: search.find }, (found) => this.#answerWithFound(found, { ask, answer }));
       });
     });
   }
 
   /**
-   * Reads the record of a first file, or of one that another server has, from the disk again after a search. A write may
-   * have arrived meanwhile, or a due record may have been stored: then neither the search nor the due records have it.
+   * Reads a record from the disk again after a search. A write may have arrived meanwhile, or a due record may have been
+   * stored: then neither the search nor the due records have it.
    */
-  #lookAgain(found: Found, then: (found: Found) => void): void {
-    const { self, firstFiles, effects } = this.#parts;
-    const { item, find } = found;
-    if (!firstFiles.has(item) && (find?.holder ?? self) === self) return then(found);
+  #lookAgain({ item, find }: Omit<Found, "own">, then: (found: Found) => void): void {
+    const { self, effects } = this.#parts;
     effects.look(item, (own) => {
       const isNewer = own !== undefined && own.stamp > (find?.record.stamp ?? "");
       then({ item, own, find: isNewer ? { record: own, holder: self } : find });
@@ -161,7 +159,7 @@ export class Reads {
     effects.look(item, (own) => {
       this.search(item, own, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
-        this.#lookAgain({ item, own, find: search.find }, (found) => {
+        this.#lookAgain({ item, find: search.find }, (found) => {
           this.#noteFound(found);
           const record = known.newest(item, found.find?.record);
           if (record === undefined) return answerNotFound(answer);
