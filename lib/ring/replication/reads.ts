@@ -71,14 +71,16 @@ export class Reads {
   get(ask: GetRequest, answer: Answer): void {
     const { item, bodyLost, asksAll, isLookUp } = ask;
     if (isLookUp) return this.#getRecord(item, answer);
-    const { known, firstFiles, effects } = this.#parts;
+    const { known, firstFiles, membership, effects } = this.#parts;
     effects.look(item, (own) => {
       const newest = known.newestConfirmed(item, own);
       const isCurrent = newest !== undefined && firstFiles.knowsNewest(item) && !known.isUnconfirmed(item);
       if (isCurrent && newest !== own && asksAll !== true) return this.#answerWithDue(newest, answer);
       if (isCurrent && bodyLost !== true && asksAll !== true) return answerWith(own, answer);
+      const isAlone = membership.expected.length === 0;
       this.lookUp(item, own, (search) => {
         if (search.outcome === "unknown") return answer(503, { error: search.error });
+        if (isAlone) return this.#answerWithFound({ item, own, find: search.find }, { ask, answer });
         this.#lookAgain({ item, find: search.find }, (found) => this.#answerWithFound(found, { ask, answer }));
       });
     });
