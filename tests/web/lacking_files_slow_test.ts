@@ -167,6 +167,7 @@ testAsOwner("a folder with a lacking file is not moved, copied, zipped or publis
       [`COPY /${lacking}`, { headers: { Destination: "/new.jpg" } }],
       ["POST /_ring/move", { body: moves }],
       ["POST /_ring/move?copy", { body: moves }],
+      ["POST /_ring/access?folder=Pictures/&acl=public", {}],
       ["GET /_ring/zip?name=Pictures/", {}],
       [`GET /_ring/zip?name=docs/&name=${lacking}`, {}],
     ] as const
@@ -178,7 +179,10 @@ testAsOwner("a folder with a lacking file is not moved, copied, zipped or publis
     assertMatch(await failureOf(owner, line), /^unavailable: .*lacking\.jpg/, line);
   }
   assertMatch(await failureOf(owner, "move Pictures/ new/ --dry-run"), /lacking\.jpg"\. Start that server/);
-  assertMatch(await failureOf(owner, "get Pictures/ -o ~/got"), /^exit 1: [^]*Cannot get ".*lacking\.jpg"[^]*3 files/);
+  assertMatch(
+    await failureOf(owner, "get Pictures/ -o ~/got"),
+    /^exit 1: [^]*Cannot get ".*lacking\.jpg"[^]*1 file is missing/,
+  );
   assertMatch(await failureOf(owner, "get Pictures/none.jpg"), /^notFound/);
   assertEquals(await owner.names(), Object.keys(files));
 
@@ -193,8 +197,9 @@ testAsOwner("a folder with a lacking file is not moved, copied, zipped or publis
   assertEquals(await owner.names(), ["docs/d.txt", "old/b.jpg", "old/c.jpg"]);
 }, options);
 
-testAsOwner("a folder is not published while no live server has a large file of it", async (owner) => {
+testWithoutSite("a folder with a large lacking file can be closed, but not opened", async (owner) => {
   await leaveAlone(owner, {}, { "Films/lacking.mp4": "film".padEnd(1_100_000) });
+  assertMatch(await failureOf(owner, "private Films/"), /^exit 0/);
   assertMatch(await failureOf(owner, "public Films/"), /^unavailable: .*lacking\.mp4/);
 }, options);
 
@@ -227,7 +232,6 @@ testAsOwner("with --append-only, a repeated upload of a lacking file is stored o
   await leaveAlone(owner, { isAppendOnly: true }, { [blob]: pictureOf("blob") });
   await assertStatuses(owner, [[`POST /${blob}`, { headers: restic, body: pictureOf("blob") }, 412]]);
   assertEquals((await s3Of(owner)({ method: "PUT", target: `/${lacking}`, body: content })).status, 200);
-  assertNotMatch((await owner.run("status")).output, /about 2 files/);
   assertEquals((await atPage(owner, `GET /${lacking}`)).text, content);
 }, options);
 

@@ -251,6 +251,10 @@ export async function getFiles(
     const missing = countText(left, ["file is", "files are"]);
     context.warn(`The connection has ended, and ${missing} missing: run the command again`);
   }
+  const unavailable = tally.failures.filter(({ kind }) => kind === "unavailable").length;
+  if (left === 0 && unavailable > 0) {
+    context.warn(`${countText(unavailable, ["file is", "files are"])} missing, see above: run the command again later`);
+  }
   if (legacyCount > 0) {
     context.warn(
       `${countText(legacyCount, ["object of S3 is", "objects of S3 are"])} left out: no file can have ` +

@@ -106,7 +106,6 @@ export class OwnState implements ServerState, Serving {
     const { due, known } = this.#driver.node;
     return {
       has: (name) => known.has(name),
-      isOutOfReach: (name) => this.#driver.node.isOutOfReach(name),
       hasUnconfirmed: due.hasUnconfirmed,
       isUnconfirmed: (name, stamp) => due.isUnconfirmed(name, stamp),
     };

@@ -35,7 +35,7 @@ export interface Opening {
  * opened.
  *
  * @throws {LocalError} If a secret cannot stay private.
- * @throws {RingError} `unavailable` if a small file cannot be searched.
+ * @throws {RingError} `unavailable` if no live server has one of the files.
  */
 export async function planOpening(client: RingClient, folder: string, { named, isOpened }: {
   readonly named: readonly string[];
@@ -44,6 +44,12 @@ export async function planOpening(client: RingClient, folder: string, { named, i
 }): Promise<Opening> {
   const lost = new Set<string>();
   const records = (await collectFiles(client.list(folder, { lost }))).filter(isOpened);
+  // Nobody could search it for secrets, and visitors might get the content that it has replaced.
+  const lacking = records.find(({ sha256 }) => lost.has(sha256));
+  if (lacking !== undefined) {
+    const text = `Nothing was opened, as no live server has ${quoteText(lacking.name)}. See: ring status`;
+    throw new RingError("unavailable", text);
+  }
   const secrets = new Map<string, Step>();
   const close = (record: FileRecord, place: string) => {
     if (named.includes(place) || named.includes(record.name)) return;
@@ -56,11 +62,6 @@ export async function planOpening(client: RingClient, folder: string, { named, i
     else close(record, place);
   }
   const small = others.filter((record) => record.size <= textBytesMax && !factOf(record, "mounted"));
-  const unread = small.find(({ sha256 }) => lost.has(sha256));
-  if (unread !== undefined) {
-    const reason = `no live server has ${quoteText(unread.name)}, which may be a secret. See: ring status`;
-    throw new RingError("unavailable", `Nothing was opened, as ${reason}`);
-  }
   for (const { file, download } of pipelined(client, small, currentVersion)) {
     const bytes = await bytesOf((await download).body);
     if (confidentialIn(bytes, file.name) !== undefined) close(file, file.name);

@@ -23,9 +23,14 @@ Deno.test({
     await machine.run(["put", "film", "--to", "photos/", ...large.clientFlags, ...flags]);
     await large.stop("SIGKILL");
     await eventually(async () => {
-      const { isPartial, isReady } = JSON.parse(await album.ask("GET _ring/status.json"));
-      return isPartial && isReady;
+      const { isReady, members } = JSON.parse(await album.ask("GET _ring/status.json"));
+      return isReady && members.some(({ status }: { status: string }) => status === "dead");
     });
+    // This server knows the name of the film. `partial_lists_slow_test.ts` has one that does not.
+    await page.route("**/status.json*", async (route) => {
+      await route.fulfill({ json: { ...await (await route.fetch()).json(), isPartial: true } });
+    });
+    await page.reload();
     await watched.waitForText("#partial-hint:not([hidden])", "may be incomplete");
     await page.getByLabel("Select small.txt").waitFor({ state: "attached" });
     await watched.assertAccessible();

@@ -1,4 +1,7 @@
-/** A lone server that lacks files: which requests it refuses, and which go on. The model has the lists themselves. */
+/**
+ * A lone server that lacks files, and has lost their names: which requests it refuses, and which go on. The model has
+ * the lists themselves, and `tests/web/lacking_files_slow_test.ts` a server that knows the names.
+ */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { startServer } from "../../../lib/server/server.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
@@ -18,6 +21,9 @@ async function leaveSmallAlone(owner: Owner): Promise<void> {
   owner.address = (await startSecond(owner, { previous: owner.ring.server().address, bytesMax: 500_000 })).address;
   await eventually(async () => (await owner.context().status()).completeness?.lacking === 1);
   await owner.ring.server().stop();
+  await owner.ring.server(1).stop();
+  owner.save({ "second/due.private": undefined });
+  owner.address = (await startSecond(owner, { bytesMax: 500_000 })).address;
   await eventually(async () => {
     const { isPartial, members } = await owner.context().status();
     return isPartial && members.some(({ status }) => status === "alive");
