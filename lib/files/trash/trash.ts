@@ -110,7 +110,8 @@ export class Trash {
     const files = this.filesOf(name);
     const kept = files.map((file) => this.#keptCopyOf(file));
     const index = files.findIndex(({ end }) => end.type === "deleted" && !end.isReplacedAtOnce);
-    const last = kept[index] && this.liveFile(name) === undefined ? kept[index] : undefined;
+    const isLast = kept[index] && this.liveFile(name) === undefined && !this.#lacksLater(kept[index]);
+    const last = isLast ? kept[index] : undefined;
     if (await this.isLog(name)) {
       const database = last && await this.find(databaseOf(name), since);
       return { file: last && database && belongsTo(last, database) ? last : undefined, others: [] };
@@ -136,6 +137,17 @@ export class Trash {
       const isKept = ended > store.versionsExpired && hasReplaced(store, end.tombstone, record);
       return isKept ? { record, deletion: end.tombstone, until: Math.floor(ended + store.keepMs) } : undefined;
     });
+  }
+
+  /** Whether a later file has had the name, and was deleted before this server stored it. */
+  #lacksLater({ deletion }: DeletedFile): boolean {
+    const later = this.#past.versions(deletion.name).filter(({ stamp }) => stamp >= deletion.stamp);
+    return this.#read((store) =>
+      later.some((record, index) => {
+        const next = later[index - 1];
+        return next !== undefined && store.replacedAt(record) === undefined && !hasReplaced(store, next, record);
+      })
+    );
   }
 
   /** A later log would corrupt a database, and a restore from the trash deletes nothing. */

@@ -23,6 +23,8 @@ export class KnownFiles {
   readonly #bodies: DueBodies;
   readonly #overlay: DueOverlay;
   readonly #withDue: Store;
+  /** The due records that replace nothing, as a cache: each page of versions would look all of them up on the disk. */
+  readonly #newFiles = new WeakSet<FileRecord>();
   /** The due files that none of the members in this list has sent. */
   #failed = { list: "", names: new Set<string>() };
 
@@ -134,7 +136,10 @@ export class KnownFiles {
     const found = [...stored];
     for (const name of options.name === undefined ? this.#overlay.namesIn(options) : [options.name]) {
       if (last !== undefined && compareName(name, last) > 0) break;
+      const due = this.#node.known.newest(name, undefined);
+      if (due !== undefined && options.name === undefined && this.#newFiles.has(due)) continue;
       const own = this.#disk.look(name);
+      if (own === undefined && due !== undefined) this.#newFiles.add(due);
       if (own !== undefined && this.newest(name, own) !== own) found.push(own);
     }
     return found.filter((record) => !this.#isPurged(record))

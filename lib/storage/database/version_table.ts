@@ -10,7 +10,7 @@ import { piecedBytesMin } from "../../protocol/pieces.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { BodyFiles } from "../deltas/body_files.ts";
 import { StagingNeeds } from "../space/staging_needs.ts";
-import type { EndedVersion } from "../store.ts";
+import type { EndedVersion, SkippedVersion } from "../store.ts";
 import { keptBody, type RecordChange, type RecordTotals } from "../store_rules.ts";
 import { ExpiryClock, type JumpFile } from "../versions/expiry_clock.ts";
 import { findHalfSave, GapEdges } from "../versions/gap_edges.ts";
@@ -178,6 +178,7 @@ export class VersionTable implements KeptVersions {
     const version = storedForm({ record, ended });
     this.rows.insert(version, isNewBody ? body : undefined);
     this.log.add(record);
+    this.edges.noteAdded(record);
     noteKept(version.record, changes);
     this.thin(record.name, { max: versionsMax, changes });
   }
@@ -294,6 +295,16 @@ export class VersionTable implements KeptVersions {
     if (!this.areKept || !hasVersions(version.record.name) || this.purges.isPurged(version.record)) return;
     this.#noteMissing(version, { reason: "room", changes });
     changes.removals.push({ record: version.record, reason: "room" });
+  }
+
+  /** See {@linkcode Store.noteSkipped}. */
+  noteSkipped(versions: readonly SkippedVersion[], { totals }: Changes): void {
+    const skipped = versions.filter(({ record }) => this.areKept && !this.purges.isPurged(record));
+    for (const version of skipped) this.edges.noteSkipped(version);
+    const missing = this.#missing;
+    const names = skipped.map(({ record }) => record.name).filter((name) => missing.until(name) > missing.until());
+    this.#gapTable.save(missing, new Set(names));
+    totals.versionsFrom = Math.max(totals.versionsFrom, missing.completeFrom);
   }
 
   /** Notes that times before the end of a version cannot be restored. */

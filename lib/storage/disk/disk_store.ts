@@ -37,6 +37,7 @@ import type {
   ScrubResult,
   SearchOptions,
   SearchPage,
+  SkippedVersion,
   Store,
   StoreFailedError,
   StoreSummary,
@@ -374,6 +375,11 @@ export class DiskStore implements Store {
   replacedAt(record: FileRecord): number | undefined {
     const ended = this.endOf(record);
     return ended && attempt("read a version", () => this.#parts.versions.edges.replacedAt({ record, ended }));
+  }
+
+  noteSkipped(skipped: readonly SkippedVersion[]): void {
+    const { space, versions, writer } = this.#parts;
+    space.withReserve("note gaps", () => writer.update((changes) => versions.noteSkipped(skipped, changes)));
   }
 
   keepVersions(versions: readonly (EndedVersion & { body?: Uint8Array })[], gaps?: ListedGaps): void {

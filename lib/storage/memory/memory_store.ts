@@ -26,6 +26,7 @@ import {
   randomId,
   type ScanOptions,
   type ScrubResult,
+  type SkippedVersion,
   type Store,
   StoreFullError,
   type StoreSummary,
@@ -288,6 +289,10 @@ export class MemoryStore implements Store {
   replacedAt(record: FileRecord): number | undefined {
     const ended = this.endOf(record);
     return ended && this.#versions.edges.replacedAt({ record, ended });
+  }
+
+  noteSkipped(versions: readonly SkippedVersion[]): void {
+    for (const version of this.keepsVersions ? versions : []) this.#versions.edges.noteSkipped(version);
   }
 
   keepVersions(versions: readonly (EndedVersion & { body?: Uint8Array })[], gaps?: ListedGaps): void {

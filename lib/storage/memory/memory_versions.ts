@@ -156,6 +156,7 @@ export class MemoryVersions {
     }
     others.splice(older === -1 ? others.length : older, 0, version);
     this.#refer(version, +1);
+    this.edges.noteAdded(record);
     const surplus = others.length > max ? surplusOf(others, current, { keepsFirst: this.keepAtLeastMs > 0 }) : [];
     for (const one of surplus) this.#drop(one, "number");
     return true;

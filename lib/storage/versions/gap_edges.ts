@@ -4,15 +4,19 @@
  * 1. **Whether the next content is the first one of its file.** Otherwise `--keep-at-least` would protect the oldest
  *    copy of a nightly dump, week after week, or no photo that began as an empty file.
  * 2. **The time at which the previous version was replaced.** That is usually its end. But a server that was away ends a
- *    version when it catches up (`receivedAt`), and a restore would fill the gap with that version.
+ *    version when it catches up (`receivedAt`), and a restore would fill the gap with that version. If the store
+ *    has skipped the next version, that time is unknown: it may have missed further ones.
  */
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import type { EndedVersion } from "../store.ts";
+import type { EndedVersion, SkippedVersion } from "../store.ts";
 import { firstContentOf, isStepOfSave, type NamedFile, type ReadRecords, splitIntoFiles } from "./named_files.ts";
 import type { RemovalReason } from "./removals.ts";
 import type { MissingVersions } from "./version_gaps.ts";
 import { formatLogCursor } from "./version_rules.ts";
+
+/** The value of `replacedAt` if that is unknown. Older releases then trust the version for no time at all. */
+const unknownTime = 0;
 
 /** The note on one record. */
 export interface EdgeNote {
@@ -72,9 +76,23 @@ export class GapEdges {
     if (note !== undefined) this.#notes.delete(formatLogCursor(version));
   }
 
+  /** See `Store.noteSkipped`. */
+  noteSkipped({ record, ended, stored }: SkippedVersion): void {
+    this.#missing.unreceived.add(ended, record.name);
+    if (stored !== undefined) this.#add(stored, { replacedAt: unknownTime });
+  }
+
+  /** Call this when a version is added. It may be a skipped one, which shows when the version before it has ended. */
+  noteAdded(version: FileRecord): void {
+    const previous = this.#versions.versionBefore(version);
+    if (previous === undefined || this.replacedAt(previous) !== undefined) return;
+    this.#add(previous.record, { replacedAt: stampMillis(version.stamp) });
+  }
+
   /** See `Store.replacedAt`. */
-  replacedAt({ record, ended }: EndedVersion): number {
-    return this.#noteOf(record)?.replacedAt ?? ended;
+  replacedAt({ record, ended }: EndedVersion): number | undefined {
+    const time = this.#noteOf(record)?.replacedAt ?? ended;
+    return time === unknownTime ? undefined : time;
   }
 
   /** Whether the oldest kept content of a file is the first one that it has had. */
@@ -87,7 +105,8 @@ export class GapEdges {
 
   #noteOnPrevious(version: FileRecord): void {
     const [previous, replacedAt] = [this.#versions.versionBefore(version), stampMillis(version.stamp)];
-    if (previous !== undefined && replacedAt < this.replacedAt(previous)) this.#add(previous.record, { replacedAt });
+    const isEarlier = previous !== undefined && replacedAt < (this.replacedAt(previous) ?? unknownTime);
+    if (isEarlier) this.#add(previous.record, { replacedAt });
   }
 
   #noteOnNext(version: FileRecord): void {
