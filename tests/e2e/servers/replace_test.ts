@@ -94,7 +94,7 @@ testOnMachine("a smaller server replaces another one only with --yes, and says w
   const forgotten = await run(machine, ["new", "forget old"]);
   assertMatch(forgotten.stderr, /About [67] files are only on old\. Keep its data folder/);
   assertEquals(forgotten.code, 0);
-  assertMatch((await run(machine, ["new", "list"])).stderr, /may be incomplete/);
+  assertMatch((await run(machine, ["new", "list"])).stderr, /No live server has the content of [67] listed files/);
 });
 
 testOnMachine("ring leave waits for a server behind a slow line", async (machine) => {
