@@ -50,6 +50,8 @@ const readListOptions = objectOf({}, {
   marked: readTrue,
   /** Needs only the files with these hashes. It may get more. */
   contents: listOf(readDigest, pageRecordsMax),
+  /** Needs only this many files. It may get more. */
+  limit: readCount,
 });
 
 export const listRequests = {

@@ -236,7 +236,7 @@ async function listAt(
   const files: FileRecord[] = [];
   let next: string | undefined = after;
   while (next !== undefined && files.length < limit) {
-    const request: ClientRequest = { type: "LIST", after: next, ...options };
+    const request: ClientRequest = { type: "LIST", after: next, limit: limit - files.length, ...options };
     const page: ClientAnswer | undefined = (await connections.ask(address, request, { stallMs: answerMsMax }))?.answer;
     if (page?.type !== "LIST" || page.next === next) return undefined;
     files.push(...page.files);

@@ -81,13 +81,17 @@ testAtSmallServer("a WebDAV list at a full server takes few requests, and has lo
   assertEquals(await owner.send({ method: "LOCK", target: "/docs/1.txt", body: lock }), 200);
   assertEquals(await owner.send({ method: "PROPPATCH", target: "/docs/69.txt", body: patch }), 207);
   await fillUp(owner);
-  const counts = { requests: 0, dials: 0 };
+  const counts = { requests: 0, records: 0, dials: 0 };
   using stack = new DisposableStack();
-  stack.use(replaceMethod(KeptConnections.prototype, "ask", (ask) =>
-    function (this: KeptConnections, ...request) {
-      counts.requests++;
-      return ask.apply(this, request);
-    }));
+  stack.use(
+    replaceMethod(KeptConnections.prototype, "ask", (ask) =>
+      async function (this: KeptConnections, ...request) {
+        counts.requests++;
+        const answered = await ask.apply(this, request);
+        if (answered?.answer.type === "LIST") counts.records += answered.answer.files.length;
+        return answered;
+      }),
+  );
   stack.use(replaceMethod(Dialler.prototype, "dial", (dial) =>
     function (this: Dialler, ...request) {
       counts.dials++;
@@ -97,7 +101,7 @@ testAtSmallServer("a WebDAV list at a full server takes few requests, and has lo
   const port = Number(new URL((await owner.context().status()).page ?? "").port);
   const { text } = await ask(port, { method: "PROPFIND", target: "/docs/", headers });
   assertEquals(["<D:response>", "<D:activelock>", ">red<"].map((part) => text.split(part).length - 1), [71, 1, 1]);
-  assert(counts.requests < 20 && counts.dials < 8, JSON.stringify(counts));
+  assert(counts.requests < 20 && counts.records < 80 && counts.dials < 8, JSON.stringify(counts));
 });
 
 testAtSmallServer("the trash and the log are in reach on the road, while home is hidden", async (owner) => {
