@@ -111,6 +111,18 @@ Deno.test("the names are not all after an older release has run", () => {
   assertEquals([lackOf(again), get(again, "a")], ["1 unnamed", 503]);
 });
 
+Deno.test("a server that has restarted alone catches up when the holder of its due files returns", () => {
+  const server = withRefusedEdit();
+  kill(server, "C");
+  const again = restarted(server);
+  again.advance(restartMsMax + writeTimeoutMs);
+  const status = () => again.node.members.find(({ id }) => id === idOf("A"))?.status;
+  assertEquals(status(), "alive");
+  again.answering.add("C");
+  again.learn("C", memberOf("C", { incarnation: 5, status: "joining" }));
+  assertEquals(status(), "joining");
+});
+
 Deno.test("a conditional write is judged against the due record, and ends the lack", () => {
   const server = withRefusedEdit();
   kill(server, "C");
