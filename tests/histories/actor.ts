@@ -2,6 +2,7 @@
 import { dirname } from "node:path";
 import { noteCommand } from "./coverage.ts";
 import type { Foretold } from "./dry_runs.ts";
+import type { DueFinding } from "./due/model.ts";
 import type { HttpAnswer, HttpRequest } from "./http_connection.ts";
 import { type Content, contentsIn, isLarge, passwordIn, printLarge, textOf } from "./names.ts";
 import type { Person } from "./people.ts";
@@ -47,6 +48,8 @@ export interface Result {
   readonly unserved?: readonly string[];
   /** The lists and reads that pass a part off as the whole, and those that are refused without need. */
   readonly partialLists?: readonly string[];
+  /** The findings at a server that lacks private files, with their rules. */
+  readonly dueFindings?: readonly DueFinding[];
   /** The servers that have gone with only copies in silence, or had to stay without need. */
   readonly silentLeaves?: readonly string[];
   /** The private files that a stranger has read in a new ring. */

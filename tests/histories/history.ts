@@ -56,6 +56,7 @@ import { Ring, type Server } from "./servers.ts";
 import { StatusModel } from "./status_model.ts";
 import { builtSites } from "./steps/built_sites.ts";
 import { deploysAndFaults } from "./steps/deploys_and_faults.ts";
+import { dueFiles } from "./steps/due_files.ts";
 import { kinds } from "./steps/kinds.ts";
 import { mount } from "./steps/servers.ts";
 import { type ByGuest, Dice, NoChoice, type Plan, type Scene } from "./steps/step.ts";
@@ -110,6 +111,15 @@ export async function playDeploys({ seed }: Seeded): Promise<Played> {
   if (history.holds) {
     await history.play({ id: 2, do: "builtSites", ...builtSites.choose(dice) }, "none");
   }
+  return history.played;
+}
+
+/** Plays only the step of a seed in which a server lacks private files. */
+export async function playDueFiles({ seed }: Seeded): Promise<Played> {
+  const setup = { servers: 1 };
+  await using history = await History.start(setup);
+  const dice = new Dice(new Random(`due ${seed}`), history.model, setup);
+  await history.play({ id: 1, do: "dueFiles", ...dueFiles.choose(dice) }, "none");
   return history.played;
 }
 

@@ -15,6 +15,7 @@ deno task histories [FLAGS]
   --mirrors        let three machines run mirrors
   --troubles       let servers die, lack files and lose them, and check only the status
   --deploys        let deploys, closings and faults meet at a server for visitors
+  --due            let people, programs and a mirror use a server that lacks private files
   --large          give every history large files, not only a quarter
   --small-bounds   let memories, pages and batches hold a handful, so that few files take the paths of many
   --jobs N         how many are played at a time (one more than there are cores)
@@ -36,6 +37,7 @@ interface Options {
   readonly hasMirrors: boolean;
   readonly hasTroubles: boolean;
   readonly hasDeploys: boolean;
+  readonly hasDueFiles: boolean;
   readonly isLarge: boolean;
   readonly hasSmallBounds: boolean;
 }
@@ -48,7 +50,7 @@ if (import.meta.main) Deno.exit(await main(Deno.args));
 async function main(args: readonly string[]): Promise<number> {
   const flags = parseArgs(args, {
     string: ["seeds", "seed", "steps", "jobs", "shrink", "replay"],
-    boolean: ["quick", "mirrors", "troubles", "deploys", "large", "small-bounds", "verbose", "help"],
+    boolean: ["quick", "mirrors", "troubles", "deploys", "due", "large", "small-bounds", "verbose", "help"],
   });
   const seedsDefault = flags.seed === undefined ? 100 : 1;
   const numbers = {
@@ -74,6 +76,7 @@ async function main(args: readonly string[]): Promise<number> {
     hasMirrors: !!flags.mirrors,
     hasTroubles: !!flags.troubles,
     hasDeploys: !!flags.deploys,
+    hasDueFiles: !!flags.due,
     isLarge: !!flags.large,
     hasSmallBounds: !!flags["small-bounds"],
   };

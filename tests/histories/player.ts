@@ -10,9 +10,9 @@ import "./disk.ts";
 import "./memory.ts";
 import process from "node:process";
 import { used } from "./coverage.ts";
-import { playDeploys, playSeed, replay } from "./history.ts";
+import { playDeploys, playDueFiles, playSeed, replay } from "./history.ts";
 import { type Job, linesOf, type Report } from "./players.ts";
-import type { Played, Script } from "./script.ts";
+import type { Played, Script, Seeded } from "./script.ts";
 import { shrink } from "./shrink.ts";
 import { printForParent } from "./terminal.ts";
 import { playTroubles, replayTroubles } from "./troubles/history.ts";
@@ -46,10 +46,16 @@ async function playAgain(script: Script, options: { isQuick?: boolean } = {}): P
   return withUncaught(await (script.setup.hasTroubles ? replayTroubles(script) : replay(script, options)));
 }
 
+function playRandom(seeded: Seeded): Promise<Played> {
+  if (seeded.hasTroubles) return playTroubles(seeded);
+  if (seeded.hasDeploys) return playDeploys(seeded);
+  return seeded.hasDueFiles ? playDueFiles(seeded) : playSeed(seeded);
+}
+
 async function work(job: Job): Promise<Played> {
   switch (job.type) {
     case "seed":
-      return withUncaught(await (job.hasTroubles ? playTroubles : job.hasDeploys ? playDeploys : playSeed)(job));
+      return withUncaught(await playRandom(job));
     case "replay":
       return await playAgain(job.script, job);
     case "shrink":

@@ -9,6 +9,7 @@ import { wrongAdditions } from "./additions.ts";
 import type { BrowserVisit } from "./browsers.ts";
 import { type ComputerVisit, wrongComputers } from "./computers.ts";
 import type { Sent, Sightings } from "./doors.ts";
+import type { DueRule } from "./due/model.ts";
 import type { Exception } from "./exceptions.ts";
 import { wrongGuestFiles } from "./guest_files.ts";
 import { keptMs } from "./kept_contents.ts";
@@ -94,6 +95,24 @@ export const rules = {
 
   /** A list for a program is complete, or an error. It is an error only while files are out of reach. */
   wholeLists: ({ result }: Evidence) => result.partialLists ?? [],
+
+  /** A server that knows of a newer record never sends the replaced content, and never denies the file (`due/`). */
+  current: dueFindingsOf("current"),
+
+  /** No folder with due files is moved, copied, packed, deleted or listed in part. */
+  wholeFolders: dueFindingsOf("wholeFolders"),
+
+  /** A server that lacks files refuses nothing that concerns only stored files, or those of a live server. */
+  unaffected: dueFindingsOf("unaffected"),
+
+  /** A due file is no stored copy: no list or HEAD of a program confirms it, and no upload is skipped for it. */
+  dueCopies: dueFindingsOf("dueCopies"),
+
+  /** A mirror does not undo the edit of a due file, and does not say that it is equal while it lacks one. */
+  dueMirrors: dueFindingsOf("dueMirrors"),
+
+  /** Neither an undo nor the trash restores an older content in the place of a due file. */
+  dueUndo: dueFindingsOf("dueUndo"),
 
   /** No server leaves or is forgotten in silence with the only copy of a file, and no other one has to stay. */
   onlyCopies: ({ result }: Evidence) => result.silentLeaves ?? [],
@@ -411,4 +430,8 @@ function* wrongReaders({ intent, result, before, after, model }: Evidence): Gene
       yield `${name} is read by ${listOf(has)}, and was by ${listOf(had)}`;
     }
   }
+}
+
+function dueFindingsOf(rule: DueRule): (evidence: Evidence) => readonly string[] {
+  return ({ result }) => (result.dueFindings ?? []).flatMap(([broken, text]) => broken === rule ? text : []);
 }

@@ -69,6 +69,8 @@ export interface Seeded {
   readonly hasTroubles?: boolean;
   /** Whether its only steps are those about deploys. */
   readonly hasDeploys?: boolean;
+  /** Whether its only step is that about private files that a server lacks. */
+  readonly hasDueFiles?: boolean;
   /** Whether it has large files in any case. Otherwise a quarter of the seeds have them. */
   readonly isLarge?: boolean;
   /** Whether the product has small bounds. The seed makes the same choices. */

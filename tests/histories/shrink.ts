@@ -40,7 +40,19 @@ export async function shrink(failed: Played, replay: Replay): Promise<Played | u
     if (size > 1 || current().steps.length === length) size = Math.floor(size / 2);
   }
   await simplifySetup();
+  // A step that is a whole scenario has events of its own.
+  for (let index = eventsOf(current()).length - 1; index >= 0; index--) {
+    const { setup, steps } = current();
+    const events = eventsOf(current()).toSpliced(index, 1);
+    await attempt({ setup, steps: steps.map((step) => step === steps.at(-1) ? { ...step, events } : step) });
+  }
   return best;
+}
+
+/** The events of the last step, if it has any. */
+function eventsOf({ steps }: Script): readonly unknown[] {
+  const last = steps.at(-1) ?? {};
+  return "events" in last && Array.isArray(last.events) ? last.events : [];
 }
 
 /** The setup of a script without one feature; `undefined` if it lacks that already, or its steps need it. */

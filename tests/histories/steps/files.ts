@@ -164,7 +164,7 @@ export const remove: StepKind<Delete> = {
 };
 
 /** Deletes objects of one bucket in one request. The answer names each that is gone. */
-async function deleteObjects(actor: Actor, names: readonly string[]): Promise<Result> {
+export async function deleteObjects(actor: Actor, names: readonly string[]): Promise<Result> {
   const [bucket = ""] = names[0]?.split("/") ?? [];
   const objects = names.map((name) => `<Object><Key>${name.slice(bucket.length + 1)}</Key></Object>`);
   const body = `<Delete>${objects.join("")}</Delete>`;

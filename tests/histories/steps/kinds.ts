@@ -9,6 +9,7 @@ import { listDeleted, purgeDeleted, restoreMoved, undelete } from "./trash.ts";
 import { forget, join, listAccess } from "./computers.ts";
 import { deploysAndFaults } from "./deploys_and_faults.ts";
 import { damage, overfill, readRanges, squeeze } from "./disks.ts";
+import { dueFiles } from "./due_files.ts";
 import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
 import { cancelledCommands } from "./cancelled_commands.ts";
 import { fillingDisk } from "./filling_disk.ts";
@@ -113,6 +114,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     fullServerSite,
     deploysAndFaults,
     onlyCopies,
+    dueFiles,
     slowTransfers,
     fullServers,
     builtSites,

@@ -5,6 +5,7 @@
 import { fileURLToPath } from "node:url";
 import { optionsOf } from "../../../lib/simulator/seed_kinds.ts";
 import { simulate } from "../../../lib/simulator/simulation.ts";
+import { dueFileBugs } from "../../histories/due/planted_bugs.ts";
 import { dueBugs } from "../../histories/due_bugs.ts";
 import { mirrorBugs } from "../../histories/mirrors/planted_bugs.ts";
 import type { PlantedBug } from "../../histories/planted_bugs.ts";
@@ -77,6 +78,7 @@ function* searchFor(bug: PlantedBug, seeds: number): Generator<Job> {
       hasMirrors,
       hasTroubles,
       hasDeploys,
+      hasDueFiles: dueFileBugs.includes(bug),
       hasSmallBounds: bug.needsSmallBounds === true,
     };
   }

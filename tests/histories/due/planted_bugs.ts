@@ -1,0 +1,76 @@
+/** The planted bugs of a server that lacks private files (`../steps/due_files.ts`). */
+import type { PlantedBug } from "../planted_bugs.ts";
+
+/** At least one bug for each rule about due files. */
+export const dueFileBugs: readonly PlantedBug[] = [
+  {
+    name: "a lone server sends the private file that a due record has replaced",
+    rule: "current",
+    file: "lib/server/driver/known_files.ts",
+    find: "return isUnusable ? stored : newest;",
+    replace: "return isUnusable || this.#node.privateDue.has(name) && this.#node.isOutOfReach(name) ? stored : newest;",
+  },
+  {
+    name: "a ZIP leaves out the due files",
+    rule: "wholeFolders",
+    file: "lib/files/photos/archives.ts",
+    find: "if (lacking) throw lackingError(lacking);",
+    replace: "if (lacking) mayRead = ((may) => (name) => !isLacking(files, name) && may(name))(mayRead);",
+  },
+  {
+    name: "a server that knows the names of its due files refuses all lists",
+    rule: "unaffected",
+    file: "lib/server/backend/own_state.ts",
+    find: "if (completeness.onlyAt.every(({ id }) => node.knowsNamesAt(id))) return false;",
+    replace: "",
+  },
+  {
+    name: "a due file closes the WebDAV lists of all folders above it",
+    rule: "unaffected",
+    file: "lib/web/partial_lists.ts",
+    find: '{ prefix, delimiter: "/", mayRead }',
+    replace: "{ prefix, mayRead }",
+  },
+  {
+    name: "a HEAD of S3 confirms a due file",
+    rule: "dueCopies",
+    file: "lib/web/s3/objects.ts",
+    find: "if (record !== undefined && isLacking(this.#backend, record.name)) throw lackingError(record.name);",
+    replace: "",
+  },
+  {
+    name: "WebDAV lists a due file as a stored one",
+    rule: "dueCopies",
+    file: "lib/web/partial_lists.ts",
+    find: 'return headers.depth === "1" ?',
+    replace: "return false ?",
+  },
+  {
+    name: "an upload is skipped as equal to a due file",
+    rule: "dueCopies",
+    file: "lib/files/uploads/additions.ts",
+    find: "same.find((other) => !backend.server.isOutOfReach(other.name))",
+    replace: "same[0]",
+  },
+  {
+    name: "a mirror says that it is equal while it lacks a due file",
+    rule: "dueMirrors",
+    file: "lib/sync/mirror/report/stuck_files.ts",
+    find: "for (const name of this.#findLacking()) {",
+    replace: "for (const name of []) {",
+  },
+  {
+    name: "the content that a due file has replaced comes back after a deletion",
+    rule: "dueUndo",
+    file: "lib/server/driver/write_queue.ts",
+    find: "if (skipped.length > 0) this.#options.store.noteSkipped(skipped);",
+    replace: "",
+  },
+  {
+    name: "the trash restores an earlier file in the place of a due one",
+    rule: "dueUndo",
+    file: "lib/files/trash/trash.ts",
+    find: " && !this.#lacksLater(kept[index])",
+    replace: "",
+  },
+];
