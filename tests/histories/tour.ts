@@ -136,7 +136,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
       ["undo", "key", 0],
     ],
   },
-  { do: "onlyCopies", room: 4, events: ["photos", "leave", "first", "restart", "forget", "dismiss"] },
+  { do: "onlyCopies", room: 4, events: ["photos", "leave", "first", "restart", "loseLog", "forget", "dismiss"] },
   {
     do: "dueFiles",
     cause: "reserve",

@@ -2,10 +2,13 @@
  * A step in which only one of two servers has some photos: the second one is small, was off, or has a stalled line. The
  * first one is stopped, leaves, or is forgotten, and programs list the photos at the second.
  *
- * The second server knows of a photo if both servers have run together since its upload.
+ * The second server knows of a photo if both servers have run together since its upload. It knows its name, too, unless
+ * it has lost its log of due records since.
  */
+import { ifFound } from "../../../lib/storage/system/data_directory.ts";
 import type { Actor, Result } from "../actor.ts";
 import { hurry, passTime } from "../clock.ts";
+import { Shortage } from "../due/shortage.ts";
 import type { HttpAnswer } from "../http_connection.ts";
 import { visitors } from "../people.ts";
 import { resticFields, Ring, type Server } from "../servers.ts";
@@ -14,8 +17,11 @@ import { put } from "./visits.ts";
 
 const photoBytes = 100_000;
 
-/** In milliseconds: until servers have compared their files, and until one has found that the other is gone. */
-const pausesMs = { compare: 12_000, death: 8000 };
+/** In milliseconds: until servers have compared their files, have found that the other is gone, and have tried again. */
+const pausesMs = { compare: 12_000, death: 8000, retry: 30_000 };
+
+/** How long it takes until a job has dropped the due records after a dismissal, in milliseconds. */
+const jobMs = 2000;
 
 const events = {
   photos: { weight: 4, run: (album) => album.addPhotos() },
@@ -24,6 +30,8 @@ const events = {
   release: { weight: 1, run: (album) => album.release() },
   first: { weight: 4, run: (album) => album.stopOrStartFirst() },
   restart: { weight: 2, run: (album) => album.restartSecond() },
+  /** The second server restarts without its log, and then knows only how many photos it lacks. */
+  loseLog: { weight: 2, run: (album) => album.restartSecond({ losesLog: true }) },
   leave: { weight: 2, run: (album) => album.leave() },
   forget: { weight: 1, run: (album) => album.forget() },
   dismiss: { weight: 1, run: (album) => album.dismiss() },
@@ -52,7 +60,7 @@ export const onlyCopies: StepKind<OnlyCopies> = {
         await put(ring.at(0), { "www/index.html": "Welcome" });
         const second = await ring.startNewcomer({ bytesMax: (room + 0.5) * photoBytes });
         await ring.settle();
-        const album = new Album({ actor, first: ring.at(0), second });
+        using album = new Album({ actor, first: ring.at(0), second, room });
         await album.addPhotos();
         for (const name of names) {
           actor.say(`# ${name}`);
@@ -67,42 +75,51 @@ export const onlyCopies: StepKind<OnlyCopies> = {
 };
 
 /** The two servers, and the model. */
-class Album {
+class Album implements Disposable {
   readonly findings: Record<"partialLists" | "silentLeaves", string[]> = { partialLists: [], silentLeaves: [] };
   readonly #actor: Actor;
   readonly #first: Server;
   readonly #second: Server;
   readonly #photos: string[] = [];
+  readonly #room: number;
+  /** How many photos the second server has stored. */
+  #storedCount = 0;
+  /** Present while the photos that the second server has missed do not arrive. */
+  #stall: Shortage | undefined;
+  #knowsNames = true;
   #isForgotten = false;
   /** Whether the owner has dismissed the problem since the first server has stopped. */
   #isDismissed = false;
 
-  constructor({ actor, first, second }: { readonly actor: Actor; readonly first: Server; readonly second: Server }) {
-    [this.#actor, this.#first, this.#second] = [actor, first, second];
+  constructor({ actor, first, second, room }: { actor: Actor; first: Server; second: Server; room: number }) {
+    [this.#actor, this.#first, this.#second, this.#room] = [actor, first, second, room];
   }
 
   async addPhotos(): Promise<void> {
     if (!this.#first.isRunning) return;
-    // A stall would hold the uploads up.
-    if (this.#second.isRunning && this.#second.faults.stall !== undefined) await this.release();
+    if (this.#second.isRunning && this.#stall !== undefined) await this.release();
     const names = [0, 1, 2].map((index) => `photos/${this.#photos.length + index}.jpg`);
+    for (const name of names) this.#stall?.withhold(name.padEnd(photoBytes));
     await put(this.#first, Object.fromEntries(names.map((name) => [name, name.padEnd(photoBytes)])));
     this.#photos.push(...names);
+    this.#noteContact();
   }
 
   async missPhotos(): Promise<void> {
     if (!this.#first.isRunning) return;
     await this.#second.stop();
     await passTime(pausesMs.death);
+    this.#stall ??= new Shortage(this.#second, "catchUp");
     await this.addPhotos();
-    this.#second.faults.stall = "bodies";
     await this.#second.start();
     await passTime(pausesMs.compare);
   }
 
   async release(): Promise<void> {
-    this.#second.faults.release();
-    await passTime(pausesMs.compare);
+    this.#stall?.[Symbol.dispose]();
+    this.#stall = undefined;
+    await passTime(pausesMs.retry);
+    this.#noteContact();
   }
 
   async stopOrStartFirst(): Promise<void> {
@@ -110,11 +127,15 @@ class Album {
     this.#isDismissed = false;
     if (this.#first.isRunning) await this.#first.stop({ isKilled: true });
     else await this.#first.start();
+    this.#stall?.endFetches();
     await passTime(pausesMs.compare);
+    this.#noteContact();
   }
 
-  async restartSecond(): Promise<void> {
+  async restartSecond({ losesLog = false } = {}): Promise<void> {
     await this.#second.stop({ isKilled: true });
+    if (losesLog) ifFound(() => Deno.removeSync(`${this.#second.directory}/due.private`));
+    this.#knowsNames &&= !losesLog || this.#first.isRunning;
     await this.#second.start();
     await passTime(pausesMs.compare);
   }
@@ -123,7 +144,7 @@ class Album {
   async leave(): Promise<void> {
     if (!this.#first.isRunning) return;
     const { isOk, text } = await this.#run(this.#first, ["leave"]);
-    const lacking = this.#lacking.length;
+    const lacking = this.#lackingCount;
     if (isOk !== (lacking === 0)) {
       this.findings.silentLeaves.push(`ring leave ${isOk ? "succeeds" : "fails"}, and ${lacking} photos have one copy`);
     } else if (!isOk && !/about \d+ file/.test(text)) this.findings.silentLeaves.push("ring leave gives no number");
@@ -135,50 +156,65 @@ class Album {
   async forget(): Promise<void> {
     if (this.#first.isRunning || this.#isForgotten) return;
     const { isOk, text } = await this.#run(this.#second, ["forget", this.#first.address]);
-    const lacking = this.#lacking.length;
+    const lacking = this.#lackingCount;
     this.#isForgotten = true;
     if (isOk && text.includes("only on") === (lacking > 0)) return;
     this.findings.silentLeaves.push(`${lacking} photos have one copy, and ring forget says: ${text}`);
   }
 
   async dismiss(): Promise<void> {
-    if (this.#first.isRunning || this.#lacking.length === 0) return;
+    if (this.#first.isRunning || this.#lackingCount === 0) return;
     const { text } = await this.#run(this.#second, ["status", "--json"]);
     const problems: { kind: string; id: string }[] = JSON.parse(/^\{.*/m.exec(text)?.[0] ?? text).health.problems;
     for (const { id } of problems.filter(({ kind }) => kind === "partial" || kind === "missing")) {
       await this.#run(this.#second, ["status", "--dismiss", id]);
     }
     this.#isDismissed = true;
+    await passTime(jobMs);
   }
 
   /** Compares the answers of the second server with the model. */
   async check(): Promise<void> {
     const [server, found] = [this.#second, this.findings.partialLists];
-    const lacking = this.#first.isRunning ? [] : this.#lacking;
-    const isRefused = lacking.length > 0 && !this.#isDismissed;
-    const listed = this.#photos.filter((name) => !lacking.includes(name));
+    const lacking = this.#first.isRunning ? 0 : this.#lackingCount;
+    const isRefused = lacking > 0 && !this.#isDismissed;
+    const isGuarded = isRefused && !this.#knowsNames;
+    const countIn = (text: string) => new Set(text.match(/\d+\.jpg/g)).size;
     for (const [way, { list, read }] of Object.entries(waysAt(server))) {
       const { status, text } = await hurry("a list ends", list());
-      const missing = listed.filter((name) => !new RegExp(`[/>"]${name.slice("photos/".length)}`).test(text));
-      if (isRefused ? status !== 503 : status >= 300 || missing.length > 0) {
-        found.push(`${way} lists with ${status}, and ${lacking.length} photos are missing; the list lacks ${missing}`);
+      if (isRefused ? status !== 503 : status >= 300 || countIn(text) !== this.#photos.length - lacking) {
+        found.push(`${way} lists ${countIn(text)} photos with ${status}, and ${lacking} are out of reach`);
       }
-      for (const [name, right] of [["photos/0.jpg", 200], ["photos/none.jpg", isRefused ? 503 : 404]] as const) {
+      for (const [name, right] of [["photos/0.jpg", 200], ["photos/none.jpg", isGuarded ? 503 : 404]] as const) {
         const { status } = await hurry("a read ends", read(name));
         if (status !== right) found.push(`${way} answers ${status} for ${name}, not ${right}`);
       }
     }
     const { isOk, text } = await this.#run(server, ["list", "photos/"]);
-    if (!isOk || text.includes("incomplete") !== isRefused) found.push(`ring list says: ${text}`);
+    const count = this.#photos.length - (isRefused && this.#knowsNames ? 0 : lacking);
+    if (!isOk || text.includes("incomplete") !== isGuarded || countIn(text) !== count) {
+      found.push(`ring list says: ${text}`);
+    }
     for (const [path, right] of [["index.html", 200], ["none.html", 404]] as const) {
       const { status } = await hurry("a visit ends", server.send(visitors.stranger, { ...visit, path }));
       if (status !== right) found.push(`a visitor gets ${status} for /${path}`);
     }
   }
 
-  /** The photos that only the first server has. */
-  get #lacking(): readonly string[] {
-    return this.#photos.filter((name) => this.#second.store.look(name) === undefined);
+  [Symbol.dispose](): void {
+    this.#stall?.[Symbol.dispose]();
+  }
+
+  /** How many photos only the first server has. */
+  get #lackingCount(): number {
+    return this.#photos.length - this.#storedCount;
+  }
+
+  /** If both servers run, the second one learns all names. Without a stall, it stores the photos that fit. */
+  #noteContact(): void {
+    if (!this.#first.isRunning || !this.#second.isRunning) return;
+    this.#knowsNames = true;
+    if (this.#stall === undefined) this.#storedCount = Math.min(this.#room, this.#photos.length);
   }
 
   #run(server: Server, words: readonly string[]): Promise<Result> {
