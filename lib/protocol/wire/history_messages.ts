@@ -94,7 +94,7 @@ export const historyRequests = {
   VERSIONS: objectOf({ item: readName }, {
     before: readStamp,
     earlier: readTrue,
-    /** A server that is catching up may ask another one. A full server does that anyway. */
+    /** A server that is catching up, or fetching older versions, may ask another one. A full one does that anyway. */
     anywhere: readTrue,
   }),
   PLAN: (value: unknown, at: string) =>
