@@ -1,14 +1,19 @@
 /** Tests a server on a machine with as little memory as `docs/reference/systems.md` names. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
+import { dirname } from "node:path";
 import { fillScript } from "../../../lib/build/start_script.ts";
 import { listedFilesMax } from "../../../lib/protocol/change_list.ts";
+import type { StatusAnswer } from "../../../lib/protocol/requests.ts";
+import { privateDueMax } from "../../../lib/ring/repair/private_due.ts";
+import { PrivateDueLog } from "../../../lib/storage/disk/private_due_log.ts";
 import { http2Limits } from "../../../lib/web/http2/budget.ts";
 import { ControlGroup, needsControlGroups } from "../../support/control_group.ts";
 import { eventually } from "../../support/eventually.ts";
 import { encodeRequest } from "../../web/exchange.ts";
 import { type ClientStream, Http2Client } from "../../web/http2/client.ts";
+import { getText, statusOf } from "../direct_client.ts";
 import { residentMiB } from "../process_cost.ts";
-import { ringCommand } from "../ring_process.ts";
+import { type Machine, ringCommand, type ServerProcess } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { type Http2Site, startHttp2Site } from "../web/http2_site.ts";
 
@@ -51,6 +56,72 @@ testOnMachine(
   },
   await needsControlGroups(),
 );
+
+testOnMachine(
+  `a server with ${memoryMiB} MB knows ${privateDueMax} missing files by name, counts more, and fetches all`,
+  async (machine) => {
+    const startHome = () => machine.startServer(["--data", "home", "--port", "4043"]);
+    let home = await startHome();
+    await using group = await ControlGroup.open({ memoryMiB });
+    const program = group.within(await startedLikeRing(ringCommand()));
+    const startSmall = (...flags: string[]) =>
+      machine.startServer(["--data", "small", "--port", "4044", "--prev-port", "4043", ...flags], { program });
+    const until = (what: string, holds: (status: StatusAnswer) => boolean) =>
+      eventually(async () => holds(await statusOf(small)), { what, withinMs });
+
+    await putPhotos(machine, { folder: "2025", count: privateDueMax });
+    let small = await startSmall("--max-bytes", "50");
+    const [log, { id }] = [new PrivateDueLog(machine.path("small")), await statusOf(home)];
+    await eventually(() => log.load()?.named.includes(id) === true, { what: "all names", withinMs });
+    await home.stop("SIGKILL");
+    await until("a lone server", isAlone);
+    await stopMeasured(small, "at the bound");
+    small = await startSmall("--max-bytes", "50");
+    await until("a lone server after its restart", isAlone);
+    const { isPartial, completeness } = await statusOf(small);
+    assertEquals([isPartial, completeness?.lacking], [undefined, privateDueMax]);
+    assertEquals(await getText(small, "2025/none.jpg"), undefined);
+    await assertRejects(() => getText(small, photoName("2025", 0)));
+
+    home = await startHome();
+    await putPhotos(machine, { folder: "2026", count: 10_000 });
+    await home.stop("SIGKILL");
+    await until("only a count", ({ isPartial }) => isPartial === true);
+    await stopMeasured(small, "past the bound");
+
+    home = await startHome();
+    small = await startSmall();
+    await until("all files", ({ files }) => files === privateDueMax + 10_000);
+    await stopMeasured(small, "while it catches up");
+  },
+  await needsControlGroups(),
+);
+
+function isAlone({ members }: StatusAnswer): boolean {
+  return members.map(({ status }) => status).sort().join() === "alive,dead";
+}
+
+function photoName(folder: string, number: number): string {
+  return `${folder}/Holidays at the sea, day ${Math.floor(number / 500)}/IMG_20250714_${100_000 + number}.jpg`;
+}
+
+async function putPhotos(machine: Machine, { folder, count }: { folder: string; count: number }): Promise<void> {
+  for (let number = 0; number < count; number++) {
+    const path = machine.path(photoName(folder, number));
+    Deno.mkdirSync(dirname(path), { recursive: true });
+    Deno.writeTextFileSync(path, path.padEnd(200));
+  }
+  const { code, stderr } = await machine.run(["put", `${folder}/`, "--to", `${folder}/`, "--ip", machine.ip], {
+    withinMs,
+  });
+  assertEquals(code, 0, stderr);
+}
+
+/** Prints the peak of a server's memory, and checks that it has lived until now. */
+async function stopMeasured(server: ServerProcess, when: string): Promise<void> {
+  console.info(`${when}: at most ${Math.round(await residentMiB(server.pid, "VmHWM"))} MiB`);
+  assertEquals(await server.stop("SIGTERM"), 0);
+}
 
 /** Clients of a site. Each load lasts until its stack ends. */
 const loads: Record<string, (site: Http2Site, stack: AsyncDisposableStack) => Promise<void>> = {
