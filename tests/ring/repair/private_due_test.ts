@@ -7,7 +7,7 @@ import { restartMsMax } from "../../../lib/ring/repair/round.ts";
 import { writeTimeoutMs } from "../../../lib/ring/replication/writes.ts";
 import { envelope, last, returning, Server } from "../harness.ts";
 import { forward, write } from "../replication/replication_harness.ts";
-import { bodyOf, circleOf, idOf, memberOf, type Name, putOf, recordOf, stampAt } from "../sample.ts";
+import { bodyOf, circleOf, idOf, memberOf, type Name, putOf, recordOf, stampAt, tombstoneOf } from "../sample.ts";
 import { page } from "./repair_harness.ts";
 
 const [older, newer] = [stampAt(1, "C"), stampAt(2, "C")];
@@ -85,6 +85,16 @@ Deno.test("the records of a broken list are due, but its names are not all", () 
   page(server, "C", { records: [edited("a")], next: "a" });
   kill(server, "C");
   for (const one of [server, restarted(server)]) assertEquals([lackOf(one), get(one, "a")], ["1 unnamed", 503]);
+});
+
+Deno.test("a deletion that a pull cannot store is due, and hides the stored file", () => {
+  const server = catchingUp("C");
+  server.held.add("write");
+  page(server, "C", { records: [tombstoneOf("a", newer)] });
+  server.finish(last(server.jobs("write")), { outcome: "full" });
+  kill(server, "C");
+  server.advance(restartMsMax + writeTimeoutMs);
+  assertEquals([server.node.privateDue.names, get(server, "a")], [["a"], 404]);
 });
 
 Deno.test("a refused write is in the log before its report is sent", () => {

@@ -19,12 +19,6 @@ const bugs: readonly Mutant[] = [
     replace: "",
   },
   {
-    name: "private due records do not come from a deletion that a pull could not store",
-    file: pull,
-    find: "this.#backlog.noteFailure(record);",
-    replace: ";",
-  },
-  {
     name: "private due records count only when they are confirmed",
     file: "lib/ring/repair/private_due.ts",
     find: "protected counts(): boolean { return true;",
