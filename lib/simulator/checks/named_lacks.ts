@@ -100,7 +100,7 @@ export class NamedLacks {
     const isAwaited = list?.process === process && this.#world.now < list.request.until;
     if (isAwaited && message?.type === "PAGE" && list.request.sequence === message.sequence) {
       if (list.records.push(...message.records) === message.records.length) this.#noteMeeting(account, list);
-      if (message.next === undefined) {
+      if (message.next === undefined && this.#hasSite(process)) {
         this.#world.schedule(quietMs + 3 * this.#world.syncMsMax, () => this.#noteList(account, list));
       }
     }
@@ -146,9 +146,14 @@ export class NamedLacks {
     const { process, source, begunAt, records } = list;
     const isWhole = process.state === "running" && account.disturbedAt < begunAt &&
       this.#world.previouslyDisturbedAt < begunAt;
-    if (!isWhole || (this.#world.sitePlaces.length > 0 && !process.hasFirstFiles)) return;
+    if (!isWhole || !this.#hasSite(process)) return;
     account.listed.set(source, process);
     for (const record of records.filter((record) => this.#isPrivate(record))) this.#note(account, record);
+  }
+
+  /** A list of all files counts only after the list of the site. */
+  #hasSite(process: Process): boolean {
+    return this.#world.sitePlaces.length === 0 || process.hasFirstFiles;
   }
 
   #note({ known }: Account, record: FileRecord): void {
