@@ -3,6 +3,7 @@ import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes 
 import { acceptInvitation } from "../../../lib/client/invitation.ts";
 import { connect } from "../../../lib/library/library.ts";
 import { type Forgotten, secretUsesMax } from "../../../lib/protocol/wire/computer_messages.ts";
+import { tusPath } from "../../../lib/web/tus.ts";
 import { parseInvitation } from "../../../lib/protocol/wire/invitation.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { ip, untilAlive } from "../../server/ring.ts";
@@ -193,6 +194,20 @@ const histories: Readonly<Record<string, History>> = {
     async play(owner) {
       await (await join(owner, "desk")).logIn();
       await join(owner);
+    },
+  },
+  "a browser that has continued an upload with its ticket": {
+    verdict: "enough",
+    async play(owner) {
+      const browser = await (await join(owner)).logIn();
+      const { uploadTicket } = JSON.parse((await browser.send("GET _ring/status.json")).text);
+      const headers = {
+        "ring-ticket": uploadTicket,
+        "tus-resumable": "1.0.0",
+        "user-agent": "Mozilla/5.0 Firefox/153.0",
+      };
+      const target = `/${tusPath}${"0".repeat(32)}`;
+      assertEquals((await ask(Number(browser.url.port), { method: "HEAD", target, headers })).status, 404);
     },
   },
   "rclone with a key": {
