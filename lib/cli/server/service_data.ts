@@ -59,7 +59,7 @@ export function dataFolderOf({ data, options: { port } }: ServeCommand, root = s
 }
 
 /** The result of `read`; `undefined` if it cannot read, as on a broken disk that is being replaced. */
-function unlessUnreadable<T>(read: () => T): T | undefined {
+export function unlessUnreadable<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {

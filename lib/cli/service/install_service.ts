@@ -19,9 +19,10 @@ import { LocalError } from "../../sync/local_error.ts";
 import type { CommandContext } from "../context.ts";
 import { flagsOf, parseFlags } from "../flags/parse_flags.ts";
 import { variableOf } from "../flags/variables.ts";
+import { followAddress } from "../server/address_domains.ts";
 import { isNewcomer, parseServerCommand, type ServeCommand, serverFlags } from "../server/server_flags.ts";
-import { isServerFolder } from "../server/server_folder.ts";
-import { assertNoDataLeft, dataFolderOf } from "../server/service_data.ts";
+import { isServerFolder, readSettings } from "../server/server_folder.ts";
+import { assertNoDataLeft, dataFolderOf, unlessUnreadable } from "../server/service_data.ts";
 import { chooseDomains } from "./former_domains.ts";
 import { checkFiles, textsOf, writtenFolders } from "./service_flags.ts";
 import { printServiceHealth } from "./service_health.ts";
@@ -97,13 +98,23 @@ export async function installServer(
   throw new LocalError(`The server did not start: ${reason}. ${outcome}`);
 }
 
-/** Merges the flags into the saved settings, with the former domains that the user wants to keep. */
-function chooseSettings(saved: string, args: readonly string[]) {
+/**
+ * Merges the flags into the saved settings, with the former domains that the user wants to keep. A saved domain that
+ * is the server's address follows that address.
+ */
+export function chooseSettings(saved: string, args: readonly string[]) {
   const place = { folder: Deno.cwd(), variables: readVariable };
   const merged = mergeSettings(saved, { ...place, args });
   const variables = parseSettings(merged);
   const data = dataFolderOf(parseServerCommand([], (name) => variables.get(name)));
-  const given = domainsIn(merged);
+  const own = data === undefined ? undefined : unlessUnreadable(() => readSettings(data));
+  const addressesIn = (variables: ReadonlyMap<string, string>) => ({
+    ip: variables.get(variableOf("ip")) ?? own?.ip,
+    advertise: variables.get(variableOf("advertise")) ?? own?.advertise,
+  });
+  const [before, after] = [addressesIn(parseSettings(saved)), addressesIn(variables)];
+  const isNamed = args.some((word) => /^--?domain(=|$)/.test(word)) || Boolean(readVariable(variableOf("domain")));
+  const given = isNamed ? domainsIn(merged) : followAddress(domainsIn(merged), { before, after });
   // The server may have run by hand, or from a printed unit. If no domain is left, `endFlags` names these.
   const noted = data === undefined || given.length === 0 ? [] : findNotedTexts(data, "domain");
   const former = [...noted, ...domainsIn(saved)];

@@ -54,6 +54,13 @@ testInDirectory("a lost --keep-at-least is a problem, and stays in force until i
   assertEquals([flags.keepAtLeastMs, start(folder).flags.keepAtLeastMs], [undefined, undefined]);
 });
 
+testInDirectory("at a terminal, a former domain that was the server's address is offered as the new one", (folder) => {
+  start(folder, { line: "--ip 192.0.2.1 --domain 192.0.2.1 a.example --agree" });
+  Deno.writeTextFileSync(`${folder}/ip`, "192.0.2.1\n");
+  const { options, question } = start(folder, { line: "--ip 192.0.2.2", answer: "" });
+  assertEquals(options.web?.domains?.map(({ name }) => name), ["192.0.2.2", "a.example"], question);
+});
+
 testInDirectory("without a short --keep-versions, the default time counts", (folder) => {
   start(folder, { line: "--keep-versions 0" });
   assertEquals(start(folder).flags.keepVersionsMs, 30 * dayMs);
