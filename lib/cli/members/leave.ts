@@ -3,7 +3,9 @@ import type { RingClient } from "../../client/client.ts";
 import { Remote } from "../../client/remote.ts";
 import { BusyError, RingError } from "../../client/ring_error.ts";
 import type { JoinedRing } from "../../library/joined_rings.ts";
-import { type Address, isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
+import type { StatusAnswer } from "../../protocol/requests.ts";
+import { isAsReachable, reachableAddresses } from "../../protocol/wire/entrances.ts";
+import { type Address, isHidden, isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { refuseWithoutPrompt } from "../../runtime/permissions.ts";
 import { askYesNo, declines, mayAsk } from "../../runtime/question.ts";
@@ -31,8 +33,8 @@ export const leaveCommand: Command = {
 
 The command waits until another server has all files and their older versions, and then
 until the server has stopped. Ctrl-C during the wait leaves the server running. If no
-other server can take the files, it refuses. If all others are down, it warns, and asks at
-a terminal.
+other server can take the files, it refuses. If all others are down, or if hidden servers
+can reach no other one, it warns, and asks at a terminal.
 
 Without --ip, it only stops a server on this machine. If it finds no other server there,
 and exactly one server of the joined ring runs there, it stops that one. At a terminal, it
@@ -43,6 +45,7 @@ asks first in that case.
   async run(context, given) {
     const yes = given.has("yes");
     await chooseServer(context, { asks: mayAsk({ yes }) });
+    confirmCutOff(context, { status: await context.ask((client) => client.status()), yes });
     for (let progressAt = -Infinity;;) {
       try {
         return await context.ask((client) => leave(context, { client, yes }));
@@ -56,6 +59,20 @@ asks first in that case.
     }
   },
 };
+
+/** Warns if the server is the last one to which the hidden servers can connect, and asks at a terminal. */
+function confirmCutOff(context: CommandContext, { status, yes }: { status: StatusAnswer; yes: boolean }): void {
+  const others = status.members.filter((member) => member.id !== status.id && member.status !== "forgotten");
+  const hidden = others.filter(({ address }) => isHidden(address));
+  // `leave` warns if all others are off.
+  if (isHidden(status.address) || hidden.length === 0 || !others.some(isLive)) return;
+  if (reachableAddresses(others).some((address) => isAsReachable(address, status.address))) return;
+  context.warn(
+    `This is the last server that hidden servers can connect to: ${hidden.map(nameOf).join(", ")}. Without it, they ` +
+      "are cut off from other networks. If one of them accepts connections by now, restart it first: it then stops hiding",
+  );
+  if (declines("Stop it all the same?", { yes })) throw new LocalError("Nothing was stopped");
+}
 
 async function leave(context: CommandContext, { client, yes }: { client: RingClient; yes: boolean }): Promise<Outcome> {
   const { id, members } = await client.status();

@@ -1,6 +1,7 @@
 /** Entrances: the addresses of a ring that are given to people, in invitations and links. */
-import { type Address, isHidden, localAddressOf } from "../../ring/address.ts";
+import { type Address, isHidden, isLoopback, localAddressOf } from "../../ring/address.ts";
 import { isLive, type Member } from "../../ring/membership/member.ts";
+import { hasPublicHost } from "../public_hosts.ts";
 import type { StatusAnswer } from "../requests.ts";
 
 const isIpAddress = /^[\d.]+$|^\[/;
@@ -8,6 +9,12 @@ const isIpAddress = /^[\d.]+$|^\[/;
 /** The addresses of the live members that accept connections from other networks. They are the relays, too. */
 export function reachableAddresses(members: readonly Member[]): readonly Address[] {
   return members.filter((member) => isLive(member) && !isHidden(member.address)).map(({ address }) => address);
+}
+
+/** Whether an address is valid at least as far as another one: on a machine, in a private network, or everywhere. */
+export function isAsReachable(address: Address, other: Address): boolean {
+  const rankOf = (one: Address) => isLoopback(one) ? 0 : hasPublicHost(`http://${localAddressOf(one)}`) ? 2 : 1;
+  return rankOf(address) >= rankOf(other);
 }
 
 /** The address for another machine: that of the server with this status, or of another one if that is hidden. */
