@@ -52,6 +52,8 @@ export interface Result {
   readonly dueFindings?: readonly DueFinding[];
   /** The servers that have gone with only copies in silence, or had to stay without need. */
   readonly silentLeaves?: readonly string[];
+  /** The servers that are hidden, or not, against the rules, and the wrong warnings about them. */
+  readonly wrongHiding?: readonly string[];
   /** The private files that a stranger has read in a new ring. */
   readonly opened?: readonly string[];
   /** The sites and previews that nobody has built, and the undos and previews that are refused without need. */

@@ -117,6 +117,9 @@ export const rules = {
   /** No server leaves or is forgotten in silence with the only copy of a file, and no other one has to stay. */
   onlyCopies: ({ result }: Evidence) => result.silentLeaves ?? [],
 
+  /** A hidden server stops hiding exactly if all others reach it, and is not cut off in silence. */
+  hiding: ({ result }: Evidence) => result.wrongHiding ?? [],
+
   /** A transfer that makes progress does not fail, and neither floods a thin line nor waits for a catch-up. */
   slowTransfers: ({ result }: Evidence) => result.failedTransfers ?? [],
 

@@ -194,6 +194,12 @@ export class Server {
     this.#options = { ...this.#options, web: { ...this.#options.web, domains, plainPort: 0 } };
   }
 
+  /** Lets its next starts lack `--hidden`. */
+  dropHiddenFlag(): void {
+    const { isHidden: _, ...options } = this.#options;
+    this.#options = options;
+  }
+
   /** Gives its next starts another URL of the webhook. */
   changeWebhookUrl(): void {
     const { notify } = this.#options;

@@ -184,6 +184,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
     events: [["harmless", 0], ["shop", 0], ["wait", 0], ["stop", 0], ["club", 1], ["dismiss", 0], ["forget", 0]],
   },
   { do: "stopInDownload", other: "public" },
+  { do: "openedFirewall", openTo: "all", second: "runs", isTold: false },
   { do: "movedSite", rule: "/*:", file: "_worker.js/index.js" },
   { do: "protectedPhotos", rooms: [12, 12], passes: 2, second: "stays" },
   { do: "restoredDatabase", backed: ["x.db"], changed: ["x.db-wal"] },

@@ -404,8 +404,10 @@ async function hasStarted(
     // The server has failed. systemd would start it again after some seconds.
     if (!isActive && !isStarting) return false;
     const process = processIn(folder);
+    // A server that stops hiding closes its data for a moment.
+    if (process === undefined) continue;
     if (serving !== undefined && process !== serving.process) return false;
-    if (!isActive || process === undefined) continue;
+    if (!isActive) continue;
     if (url !== undefined && await ask(url) === undefined) continue;
     serving ??= { process, since: performance.now() };
     if (performance.now() - serving.since >= steadyMs) return true;

@@ -12,12 +12,16 @@ import {
   localAddressOf,
   parseAddress,
 } from "../../ring/address.ts";
+import { logger } from "../../runtime/log.ts";
 import { refuseHostWithoutPrompt, refuseWithoutPrompt } from "../../runtime/permissions.ts";
+import { ifFound } from "../../storage/system/data_directory.ts";
 import type { Store } from "../../storage/store.ts";
 import { ServerError, type ServerOptions } from "../options.ts";
 
 /** The interfaces that lead to containers, virtual machines and tunnels, and not to the router. */
 const virtualInterface = /^(docker|br-|veth|virbr|vboxnet|vmnet|lx[cd]br|podman|cni|flannel|tailscale|wg|zt|u?tun|tap)/;
+
+const log = logger("server");
 
 /** The address at which others connect: the one where this server listens, unless the options name another. */
 export function advertised(advertise: string | undefined, bound: HostAndPort): Address {
@@ -45,6 +49,28 @@ export function decideHidden(
   const isOpen = options.isHidden === undefined && advertise === undefined && secret !== undefined;
   const isNewcomer = previous !== undefined && othersIn(store).length === 0;
   return isOpen && isNewcomer && !isLoopback(address) && !isLoopback(previous) && "ask";
+}
+
+/**
+ * Whether the owner has said `--hidden`, at this start or since the server is hidden. The empty file `hidden` in its
+ * folder notes that. The file never hides a server: after a downgrade, it may be left from an earlier time.
+ */
+export function keepHiddenChoice(
+  folder: string | undefined,
+  { isTold, wasHidden }: { readonly isTold: boolean; readonly wasHidden: boolean },
+): boolean {
+  if (folder === undefined) return isTold;
+  const path = `${folder}/hidden`;
+  try {
+    const isNoted = ifFound(() => Deno.statSync(path)) !== undefined;
+    const isChosen = isTold || (wasHidden && isNoted);
+    if (isChosen && !isNoted) Deno.writeTextFileSync(path, "");
+    else if (isNoted && !isChosen) Deno.removeSync(path);
+    return isChosen;
+  } catch (error) {
+    log.warn(`Cannot note in ${path} whether this server has --hidden: ${String(error)}`);
+    return isTold;
+  }
 }
 
 /**

@@ -34,6 +34,7 @@ import { reusedNames } from "./reused_names.ts";
 import { comeBack, idle, leave, newServer, reboot, remount, replace, restart, wait } from "./servers.ts";
 import { endSite, setSite } from "./site_setting.ts";
 import type { StepKind } from "./step.ts";
+import { openedFirewall } from "./opened_firewall.ts";
 import { stopInDownload } from "./stop_in_download.ts";
 import { changeDomains } from "./domains.ts";
 import { fullServerSite, siteFirst } from "./visits.ts";
@@ -120,6 +121,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     builtSites,
     changeDomains,
     stopInDownload,
+    openedFirewall,
     movedSite,
     wait,
     remount,

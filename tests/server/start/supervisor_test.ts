@@ -11,7 +11,8 @@ Deno.test("a server that has waited for a ring reports its page, and separates i
   const supervisor = await Supervisor.supervise(first, (options) => {
     const isFirst = starts.push(options) === 1;
     const finished = isFirst ? Promise.reject(new ServerError("noPrevious", "No server answered")) : Promise.resolve();
-    return Promise.resolve({ address, port: 4043, finished, renew: () => {}, stop: () => finished });
+    const mayStopHiding = () => Promise.resolve(false);
+    return Promise.resolve({ address, port: 4043, finished, renew: () => {}, stop: () => finished, mayStopHiding });
   });
   await supervisor.finished;
   const [, again] = starts;
