@@ -35,6 +35,8 @@ export function tagOf(file: Pick<ClientFile, "sha256" | "etag">): string {
 export interface LookOptions {
   /** Whether the server only tries this name, such as the `index.html` of a folder, and no client has asked for it. */
   readonly isGuess?: boolean;
+  /** Whether the caller needs no content. Otherwise a server that is behind fetches the file that it finds. */
+  readonly skipsBody?: boolean;
 }
 
 /**
@@ -76,6 +78,10 @@ export async function findRecord(
   const record = lookHere(backend, name, options);
   if (record === "missing") return { outcome: "missing" };
   if (record !== "unknown") return { outcome: "found", record };
+  if (options?.skipsBody && backend.folderOf(name).hasRecords && !backend.knowsNewest(name)) {
+    const { answer: { status }, record } = await backend.request({ type: "GET", item: name, isLookUp: true });
+    if (status === 200 && record !== undefined) return { outcome: "found", record };
+  }
   const found = await askRing(backend, { type: "GET", item: name }, { part: "none" });
   if (found.outcome !== "found") return found;
   found.body?.close();
