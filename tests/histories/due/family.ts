@@ -137,11 +137,13 @@ export class Family implements Disposable {
       return this.#checkWrites(before, "wholeFolders");
     }
     if (outcome === "fails") this.found.push(["wholeFolders", `${door} of ${folder} succeeds, although a file is due`]);
+    // A server that refuses a move for its due file may not have stored the deletions either.
+    const isRefused = files.some(([, file]) => this.#copyAfterFetch(file) === "due");
     for (const [name, file] of files) {
       // In a broken catch-up, even a record that needs no fetch may wait behind a stalled one.
       const copy = isMissed ? (file.copy === "due" ? "due" : "either") : this.#copyAfterFetch(file);
       model.write(to + name.slice(folder.length), { text: file.text, copy });
-      if (door !== "COPY") model.remove(name, isMissed ? "either" : "stored");
+      if (door !== "COPY") model.remove(name, isMissed || isRefused ? "either" : "stored");
     }
     if (door !== "COPY") this.#folders[topic] = to;
   }
