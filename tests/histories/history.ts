@@ -372,10 +372,16 @@ class History implements AsyncDisposable {
       sent: sent.filter((one) => exceptionFor(one) !== "purgedLate").map((one) => ({
         ...one,
         door: one.door === pictureDoor ? one.door : early(one),
-        // It never says that a file is missing.
-        isExact: one.door === "GET" && one.person.grant === undefined && exceptionFor(one) === undefined,
+        // It never says that a file is missing, and a content that it sends is the newest one.
+        isExact: (one.door === "GET" && one.person.grant === undefined && exceptionFor(one) === undefined) ||
+          (one.isExact && one.contents.length > 0 && (one.answer?.status ?? 200) < 300),
       })),
-      listed: listed.map((one) => ({ ...one, door: early(one), covers: () => false })),
+      // It may refuse a list, but sends no part of one.
+      listed: listed.map((one) => ({
+        ...one,
+        door: early(one),
+        ...(one.names.length === 0 && { covers: () => false }),
+      })),
     });
   }
 

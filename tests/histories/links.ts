@@ -51,7 +51,7 @@ export async function followLinks(played: Played): Promise<string[]> {
   const guests = [...model.guests.values()].filter(({ shared }) => shared !== undefined);
   if (guests.length === 0) return [];
   const { status, text } = await server.get(server.owner, "_ring/shares.json");
-  if (status !== 200) return status === 503 ? [] : [`the list of links gets ${status}`];
+  if (status !== 200) return [`the list of links gets ${status}`];
   const { shares }: { shares: Share[] } = JSON.parse(text);
   const linked = guests.flatMap(({ grant }) => grant?.place ?? []);
   const wrong = [...restoredByGuest(played)];

@@ -46,13 +46,8 @@ export function findLostPast(
   names: readonly string[],
   { scene, time }: { scene: Scene; time: number },
 ): Exception | undefined {
-  const { model, view, setup } = scene;
+  const { model, view } = scene;
   if (names.some((name) => name.startsWith(mountedFolder))) return "noUndoInBucket";
-  // A server that has had no room for another one's write is `joining` until that write has timed out.
-  const mayCatchUp = setup.hasLittleRoom && scene.ring.live.length > 1;
-  if (mayCatchUp && model.steps.values().some(({ isOk, time }) => !isOk && Date.now() - time < 60_000)) {
-    return "noSpace";
-  }
   if (model.steps.values().some((step) => step.do === "setSite" && step.isOk && step.time >= time)) return "beforeSite";
   const versions = [...model.ended, ...model.files.values()].filter(({ name }) => names.includes(name));
   if (versions.some(({ isFromBucket }) => isFromBucket)) return "outOfBucket";

@@ -6,7 +6,6 @@
  */
 import { Buffer } from "node:buffer";
 import { Socket } from "node:net";
-import { StatusError } from "../../lib/files/problem.ts";
 import type { Service } from "../../lib/web/http/connection.ts";
 import { callHandler, encodeHead, prepareReply, releaseReply } from "../../lib/web/http/reply.ts";
 import { WebServer } from "../../lib/web/http/web_server.ts";
@@ -77,11 +76,6 @@ const decoder = new TextDecoder();
 /** Copies each chunk at once, because its memory may be used again for the next one. */
 async function join(chunks: AsyncIterable<Uint8Array | string>): Promise<Uint8Array> {
   const copies: Buffer[] = [];
-  try {
-    for await (const chunk of chunks) copies.push(Buffer.from(chunk));
-  } catch (error) {
-    // A server that is catching up may be unable to finish a list. It closes the connection then.
-    if (!(error instanceof StatusError && error.status === 503)) throw error;
-  }
+  for await (const chunk of chunks) copies.push(Buffer.from(chunk));
   return Buffer.concat(copies);
 }
