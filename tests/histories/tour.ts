@@ -178,6 +178,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   },
   { do: "slowTransfers", event: "deploy" },
   { do: "fullServers", methods: ["DELETE", "PUT"] },
+  { do: "fullServers", methods: ["DELETE", "PUT"], lacksNames: true },
   { do: "fullServerSite", events: ["photos", "deploy", "deployAtFull", "absence"] },
   {
     do: "changeDomains",

@@ -2,6 +2,8 @@
  * A step in which two full servers each lack a file of the other, so that none can list all files. The ring has no site
  * folder. The owner replaces a private file at the server that lacks it.
  */
+import { PrivateDue } from "../../../lib/ring/repair/private_due.ts";
+import { replaceMethod } from "../../server/double.ts";
 import { hurry, passTime } from "../clock.ts";
 import { visitors } from "../people.ts";
 import { Ring, type Server } from "../servers.ts";
@@ -14,15 +16,22 @@ const name = "accounts.db";
 /** In milliseconds: until servers have compared their files, and until one has found that the other is gone. */
 const pausesMs = { compare: 12_000, death: 8000 };
 
+interface FullServers {
+  readonly methods: readonly ("PUT" | "DELETE")[];
+  /** Whether the servers keep no due records, as if they lacked too many files. */
+  readonly lacksNames?: true;
+}
+
 /** Plays the methods in a new ring. The ring of the history stays as it is. */
-export const fullServers: StepKind<{ readonly methods: readonly ("PUT" | "DELETE")[] }> = {
+export const fullServers: StepKind<FullServers> = {
   // The tour plays it: random histories would only repeat it.
   weight: 0,
   choose: () => ({ methods: ["DELETE", "PUT"] }),
-  plan: ({ id, methods }, { actor, setup }) =>
+  plan: ({ id, methods, lacksNames }, { actor, setup }) =>
     setup.hasBreaks ? undefined : {
       async run() {
         actor.say(`# in a new ring, two full servers each lack a file of the other: ${methods.join(", ")}`);
+        using _ = lacksNames && replaceMethod(PrivateDue.prototype, "hasSpaceFor", () => () => false);
         await using ring = await Ring.start({ servers: 0 }, `${Deno.cwd()}/ring${id}`);
         const first = await ring.startNewcomer({ bytesMax: 1.5 * fileBytes });
         const second = await ring.startNewcomer({ bytesMax: 1.5 * fileBytes });
