@@ -73,9 +73,23 @@ async function checkVersions(client: RingClient, entry: Contested): Promise<Entr
   if (isKept || later.some((one) => seriesOf(one)?.after === synced.stamp)) return isDeleted ? ended : entry;
   // Versions end in the order of their age, unless a file has very many.
   const hasOlder = versions.length < thinnedTo && versions.some(({ stamp }) => stamp < synced.stamp);
-  const isUnknown = hasOlder ||
+  const isUnknown = (hasOlder && !await hasSkipped(client, { name: remote.name, stamp: synced.stamp })) ||
     (!remote.deleted && await isComplete(client, { name: remote.name, since: synced.stamp }));
   return isUnknown ? { ...entry, descent: "unrelated" } : isDeleted ? ended : entry;
+}
+
+/** Whether the server says that it lacks the version of this time: a full one skips versions, and keeps older ones. */
+async function hasSkipped(
+  client: RingClient,
+  { name, stamp }: { readonly name: string; readonly stamp: Stamp },
+): Promise<boolean> {
+  try {
+    const { steps } = await client.plan({ prefix: name, at: stampMillis(stamp), partial: true });
+    return steps.some(({ lost }) => lost);
+  } catch (error) {
+    if (error instanceof RingError && !client.closed) return false;
+    throw error;
+  }
 }
 
 /** Whether the ring has dropped no version of a file since a stamp. It tells that only to a client with the secret. */
