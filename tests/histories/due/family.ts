@@ -324,7 +324,12 @@ export class Family implements Disposable {
     const files = [...model.trash].filter(([name]) => names.includes(name));
     const before = this.#records;
     this.#allowFetches(files.map(([, file]) => file));
-    const { isOk, text } = await this.#change("rented", (actor) => actor.ring(...words));
+    let { isOk, text } = await this.#change("rented", (actor) => actor.ring(...words));
+    // Each server has its own trash. The command names the one that has more files, and the owner asks that.
+    const mayLack = !model.isAlone && files.some(([, { copy }]) => copy !== "stored");
+    if (mayLack && !this.#has("catchUp") && text.includes("more deleted file")) {
+      ({ isOk, text } = await this.#change("home", (actor) => actor.ring(...words)));
+    }
     const written = this.#namesWrittenSince(before);
     for (const [name, file] of files) {
       if (written.includes(name)) model.write(name, { ...file, copy: this.#copyAfterFetch(file) });
