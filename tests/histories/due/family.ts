@@ -253,9 +253,9 @@ export class Family implements Disposable {
   }
 
   async beginOrEndShortage(): Promise<void> {
-    const { rented, cause } = this.#options;
+    const { rented, home: holder, cause } = this.#options;
     this.#shortage?.[Symbol.dispose]();
-    this.#shortage = this.#shortage === undefined ? new Shortage(rented, cause) : undefined;
+    this.#shortage = this.#shortage === undefined ? new Shortage(rented, { cause, holder }) : undefined;
     if (this.#has("disk")) {
       for (const [name, { text }] of this.#model.trash) this.#model.trash.set(name, { text, copy: "either" });
     }

@@ -26,10 +26,11 @@ export class Shortage implements Disposable {
   readonly #withheld = new Set<string>();
   #stall = Promise.withResolvers<void>();
 
-  constructor(server: Server, cause: Cause) {
+  /** `holder` is the server that has the files. */
+  constructor(server: Server, { cause, holder }: { readonly cause: Cause; readonly holder: Server }) {
     if (cause === "reserve") this.#replaced.use(new SmallDisk(server.directory, almostFull));
     else if (cause === "disk") this.#fillDisk(server);
-    else this.#stallFetches(server);
+    else this.#stallFetches(server, holder);
   }
 
   /** Stalls the fetches of a large content, if the cause is `catchUp`. */
@@ -65,7 +66,7 @@ export class Shortage implements Disposable {
     }
   }
 
-  #stallFetches(server: Server): void {
+  #stallFetches(server: Server, holder: Server): void {
     const isWithheld = ({ record, sources }: FetchTask) =>
       !this.#replaced.disposed && this.#withheld.has(record.sha256) && !sources.includes(server.address);
     const wait = ({ signal }: FetchTask) =>
@@ -73,7 +74,8 @@ export class Shortage implements Disposable {
     this.#replaced.use(
       replaceMethod(Fetcher.prototype, "fetch", (fetch) =>
         async function (this: Fetcher, task, onMoving) {
-          if (isWithheld(task)) await wait(task);
+          // A fetch from a server that is off fails at once.
+          if (isWithheld(task) && holder.isRunning) await wait(task);
           return isWithheld(task) ? { ok: false } : await fetch.call(this, task, onMoving);
         }),
     );

@@ -109,7 +109,7 @@ class Album implements Disposable {
     if (!this.#first.isRunning) return;
     await this.#second.stop();
     await passTime(pausesMs.death);
-    this.#stall ??= new Shortage(this.#second, "catchUp");
+    this.#stall ??= new Shortage(this.#second, { cause: "catchUp", holder: this.#first });
     await this.addPhotos();
     await this.#second.start();
     await passTime(pausesMs.compare);
