@@ -131,7 +131,8 @@ export class NamedLacks {
     const isBack = message !== undefined && listed.values().some((lister) => lister !== process);
     const lacksList = effects.some((effect) => effect.type === "fetch" && effect.record.name === changeName);
     if (hasMissed || isBack || lacksList) listed.clear();
-    const isWritten = message?.type === "FORWARD" && message.errand.type === "WRITE";
+    const isWritten = (message?.type === "FORWARD" && message.errand.type === "WRITE") ||
+      effects.some((one) => one.type === "send" && one.message.type === "REPORT" && one.message.deed === "failed");
     if (hasMissed || gone.length > 0 || isWritten || process.hasWriteInFlight) account.disturbedAt = this.#world.now;
   }
 
