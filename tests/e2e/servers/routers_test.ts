@@ -3,6 +3,7 @@ import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { isHidden, localAddressOf } from "../../../lib/ring/address.ts";
 import { eventually } from "../../support/eventually.ts";
+import { needsOwnNetwork } from "../../support/own_network.ts";
 import { runCommand } from "../../tools/chaos/command.ts";
 import { homeIp, Homes, rentedIp } from "../../tools/chaos/homes.ts";
 import { openNetwork } from "../../tools/chaos/network.ts";
@@ -19,7 +20,6 @@ testOnMachine(
   "a server that has joined with a closed port stops hiding, and replaces the first one",
   async (machine) => {
     await using network = await openNetwork(3, { isLoopback: false, isReachable: false });
-    if (!network.canCut) return;
     await using homes = await Homes.open(network, 2);
     await runCommand([...network.prefix(2), "ip", "addr", "add", `${secondIp}/16`, "dev", "eth0"]);
     const setFirewall = (rules: string) => runCommand([...network.prefix(2), "nft", "-f", "-"], `${rules}\n`);
@@ -69,5 +69,5 @@ testOnMachine(
     Deno.writeTextFileSync(machine.path("a.txt"), "a");
     await eventually(async () => /2 copies/.test((await run("second", "put", "a.txt")).stdout), { what: "two copies" });
   },
-  needsProgram("nft"),
+  { ignore: needsProgram("nft").ignore || Deno.uid() !== 0 || (await needsOwnNetwork()).ignore },
 );
