@@ -73,18 +73,20 @@ async function checkVersions(client: RingClient, entry: Contested): Promise<Entr
   if (isKept || later.some((one) => seriesOf(one)?.after === synced.stamp)) return isDeleted ? ended : entry;
   // Versions end in the order of their age, unless a file has very many.
   const hasOlder = versions.length < thinnedTo && versions.some(({ stamp }) => stamp < synced.stamp);
-  const isUnknown = (hasOlder && !await hasSkipped(client, { name: remote.name, stamp: synced.stamp })) ||
+  const isUnknown = (hasOlder && !await hasSkipped(client, { stamp: synced.stamp, next: later.at(-1) ?? remote })) ||
     (!remote.deleted && await isComplete(client, { name: remote.name, since: synced.stamp }));
   return isUnknown ? { ...entry, descent: "unrelated" } : isDeleted ? ended : entry;
 }
 
-/** Whether the server says that it lacks the version of this time: a full one skips versions, and keeps older ones. */
+/** Whether the server may lack the version of `stamp` before `next`: a full one skips versions, and keeps older ones. */
 async function hasSkipped(
   client: RingClient,
-  { name, stamp }: { readonly name: string; readonly stamp: Stamp },
+  { stamp, next }: { readonly stamp: Stamp; readonly next: FileRecord },
 ): Promise<boolean> {
   try {
-    const { steps } = await client.plan({ prefix: name, at: stampMillis(stamp), partial: true });
+    // Age is not the reason: the older version has ended at the same time, and is kept.
+    if (await client.keptFrom() >= stampMillis(next.stamp)) return true;
+    const { steps } = await client.plan({ prefix: next.name, at: stampMillis(stamp), partial: true });
     return steps.some(({ lost }) => lost);
   } catch (error) {
     if (error instanceof RingError && !client.closed) return false;
