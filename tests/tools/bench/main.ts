@@ -10,6 +10,8 @@
  * So does `restart`, which needs root, and boots machines with systemd (`restart.ts`).
  *
  * So does `bad-day [--scene NAME] [--files N]`, which needs root, and is played once (`bad_day/bad_day.ts`).
+ *
+ * So does `slow-line [--row TEXT]`, which needs root, and is measured once (`slow_line/slow_line.ts`).
  */
 import { parseArgs } from "@std/cli";
 import { playBadDay } from "./bad_day/bad_day.ts";
@@ -34,6 +36,7 @@ import { measureMount } from "./mount.ts";
 import { measureRequests } from "./requests.ts";
 import { measureRestart } from "./restart.ts";
 import { measureS3 } from "./s3.ts";
+import { measureSlowLine } from "./slow_line/slow_line.ts";
 import { median, round } from "./statistics.ts";
 
 /** Results of one round, by name and unit. */
@@ -62,6 +65,7 @@ const measurements: ReadonlyMap<string, () => Promise<Figures>> = new Map([
 ]);
 
 const badDayName = "bad-day";
+const slowLineName = "slow-line";
 
 /** Measurements that take minutes, and run only if `--only` names them. */
 const onDemand: ReadonlySet<string> = new Set([...[
@@ -76,6 +80,7 @@ const onDemand: ReadonlySet<string> = new Set([...[
   "meanwhile",
   "grade",
   badDayName,
+  slowLineName,
 ]]);
 
 /** All comparisons. */
@@ -85,8 +90,8 @@ const ownRoundsDefault = 3;
 const peerRoundsDefault = 5;
 
 const flags = parseArgs(Deno.args, {
-  string: ["rounds", "only", "scene", "files"],
-  collect: ["only", "scene"],
+  string: ["rounds", "only", "scene", "files", "row"],
+  collect: ["only", "scene", "row"],
   unknown: refuse,
 });
 const rounds = flags.rounds === undefined ? undefined : Number(flags.rounds);
@@ -101,11 +106,14 @@ const files = flags.files === undefined ? undefined : Number(flags.files);
 if (files !== undefined && !(named.has(badDayName) && Number.isInteger(files) && files >= 1)) {
   refuse(`--files ${flags.files}`);
 }
+const rowTexts = (Array.isArray(flags.row) ? flags.row : []).map(String);
+if (rowTexts.length > 0 && !named.has(slowLineName)) refuse("--row");
 const own = new Map([...measurements].filter(([name]) => isChosen(name)));
 const compared = new Map([...comparisons].filter(([name]) => named.has(peersName) || isChosen(name)));
 if (own.size > 0) await measureOwn(own, rounds ?? ownRoundsDefault);
 if (compared.size > 0 && !await compare(compared, rounds ?? peerRoundsDefault)) Deno.exit(1);
-if (isChosen(badDayName)) Deno.exit(await playBadDay({ sceneNames, files }));
+if (isChosen(slowLineName)) Deno.exitCode = await measureSlowLine(rowTexts);
+if (isChosen(badDayName)) Deno.exit(await playBadDay({ sceneNames, files }) || Deno.exitCode);
 
 /** Measures in rounds, and prints the medians. */
 async function measureOwn(chosen: ReadonlyMap<string, () => Promise<Figures>>, rounds: number): Promise<void> {
@@ -126,7 +134,7 @@ async function measureOwn(chosen: ReadonlyMap<string, () => Promise<Figures>>, r
 }
 
 function isKnown(name: string): boolean {
-  return name === peersName || name === badDayName || measurements.has(name) || comparisons.has(name);
+  return [peersName, badDayName, slowLineName].includes(name) || measurements.has(name) || comparisons.has(name);
 }
 
 /** Whether a measurement runs: `--only` names it, or there is no `--only`, and it is not in {@linkcode onDemand}. */
@@ -135,12 +143,13 @@ function isChosen(name: string): boolean {
 }
 
 function refuse(argument: string): never {
-  const names = [...measurements.keys(), badDayName].join(", ");
+  const names = [...measurements.keys(), badDayName, slowLineName].join(", ");
   const rows = [...comparisons.keys()].join(", ");
   console.error(
     `Cannot take ${argument}; there are --rounds N and --only NAME: ${names}; ${peersName} for ` +
       `all that is compared, or ${rows} (without --only, all but ${[...onDemand].join(", ")}). ` +
-      `With ${badDayName}, there are --files N and --scene NAME: ${[...scenes.keys()].join(", ")}.`,
+      `With ${badDayName}, there are --files N and --scene NAME: ${[...scenes.keys()].join(", ")}. ` +
+      `With ${slowLineName}, there is --row TEXT.`,
   );
   Deno.exit(2);
 }

@@ -5,14 +5,13 @@
  * ask each of them for a site (`site.ts`). They also ask a Caddy, which has no trouble, but shares the processors.
  * `report.ts` has the goal. To play the day with another release, name its executable in `RING_EXECUTABLE`.
  *
- * The day is played by a child process with its own namespaces for networks, mounts and processes. So the kernel
- * removes all servers, links and disks when that process ends, even if it is killed.
+ * The day is played by a child process with its own namespaces (`../namespaces.ts`).
  */
 import { fileURLToPath } from "node:url";
 import { ringProgram } from "../../../e2e/ring_bundle.ts";
-import { Machine, sendSignal } from "../../../e2e/ring_process.ts";
-import { runCommand } from "../../chaos/command.ts";
+import { Machine } from "../../../e2e/ring_process.ts";
 import { describeMachine, loadAverage } from "../machine.ts";
+import { findNamespaceObstacle, spawnInNamespaces } from "../namespaces.ts";
 import { startCaddy } from "../peers/caddy.ts";
 import { reasonMissing, versionOf } from "../peers/programs.ts";
 import { useRealRings } from "../real_ring.ts";
@@ -22,11 +21,6 @@ import { line, Servers } from "./servers.ts";
 import { caddyDirectives, privateFolder, Site } from "./site.ts";
 
 const exitCodes = { met: 0, missed: 1, notPlayed: 2 } as const;
-
-const unshareFlags = ["--net", "--pid", "--mount-proc", "--kill-child"];
-
-/** Prepares the namespaces, and runs its arguments. `ip netns` keeps its names in `/run/netns`. */
-const prepareScript = 'ip link set lo up && mkdir -p /run/netns && mount -t tmpfs tmpfs /run/netns && exec "$@"';
 
 /** The parts of the day to play. */
 export interface BadDayOptions {
@@ -45,35 +39,16 @@ export async function playBadDay({ sceneNames, files = 20_000 }: BadDayOptions):
   }
   // The build may need the internet, which the child cannot reach.
   ringProgram();
-  using stack = new DisposableStack();
-  const directory = await Deno.makeTempDir({ prefix: "ring-bad-day-" });
-  stack.defer(() => Deno.removeSync(directory, { recursive: true }));
-  const command = [Deno.execPath(), "run", "-A", fileURLToPath(import.meta.url), `${files}`, ...sceneNames];
-  const child = new Deno.Command("unshare", {
-    args: [...unshareFlags, "sh", "-c", prepareScript, "sh", ...command],
-    env: { TMPDIR: directory, XDG_CONFIG_HOME: directory, NO_PROXY: "*" },
-    stdout: "piped",
-  }).spawn();
-  const kill = () => sendSignal(child, "SIGKILL");
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-    Deno.addSignalListener(signal, kill);
-    stack.defer(() => Deno.removeSignalListener(signal, kill));
-  }
+  using spawned = spawnInNamespaces(fileURLToPath(import.meta.url), [`${files}`, ...sceneNames]);
+  const { child } = spawned;
   await child.stdout.pipeTo(Deno.stdout.writable, { preventClose: true });
   const { code, signal } = await child.status;
   return signal === null ? code : exitCodes.notPlayed;
 }
 
 async function findObstacle(): Promise<string | undefined> {
-  if (Deno.build.os !== "linux" || Deno.uid() !== 0) return "it needs root on Linux, to make networks and a small disk";
-  const missing = reasonMissing(["caddy", "tc", "nft", "mkfs.ext4", "unshare"]);
-  if (missing !== undefined) return `a program is ${missing}`;
-  try {
-    await runCommand(["unshare", ...unshareFlags, "true"]);
-    return undefined;
-  } catch (error) {
-    return `this machine allows no namespaces (${error})`;
-  }
+  const missing = reasonMissing(["caddy", "tc", "nft", "mkfs.ext4"]);
+  return await findNamespaceObstacle() ?? (missing && `a program is ${missing}`);
 }
 
 async function playInNamespaces(files: number, sceneNames: readonly string[]): Promise<number> {
