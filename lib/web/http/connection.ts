@@ -393,8 +393,9 @@ export class Connection implements ClientConnection {
 
   hasStalled(now: number, stallMs: number): boolean {
     const isAnswered = this.#current === undefined;
-    const isReceiving = (this.#current?.request ?? this.#latest)?.complete === false;
-    const isDue = isReceiving || this.#socket.writableLength > 0;
+    const request = this.#current?.request ?? this.#latest;
+    const isReceiving = request?.complete === false;
+    const isDue = (isReceiving && (isAnswered || isAwaited(request))) || this.#socket.writableLength > 0;
     const moved = this.requests.countBytes();
     // The rest of a body whose request was answered only delays the next request. It has `stallMs` to arrive, even
     // if it makes progress.
@@ -412,6 +413,14 @@ export class Connection implements ClientConnection {
     this.#waiting.length = 0;
     if (this.#earlyReply !== undefined) releaseReply(this.#earlyReply.reply);
   }
+}
+
+/**
+ * Whether a handler waits for more of a body: it has begun to read, and has taken all that has arrived. Otherwise the
+ * client waits for the server, as when a bucket behind a slow line gets the upload.
+ */
+function isAwaited({ readableFlowing, readableLength }: IncomingMessage): boolean {
+  return readableFlowing !== null && readableLength === 0;
 }
 
 /** Asks the service of a web server for its reply. Never throws. */

@@ -8,7 +8,8 @@
  *    Firefox does the opposite.
  * 4. A stalled upload fails alone. `Deno.serve` cannot reset a stalled download. So its connection is closed once it has
  *    no healthy stream. An earlier GOAWAY would break those for clients that answer it with their own, as Node.js does.
- * 5. Uploads share their progress: curl sends the bodies of its streams one after the other.
+ * 5. Uploads share their progress: curl sends the bodies of its streams one after the other. They also share a
+ *    window for flow control, so none stalls while the server does not read one of them.
  * 6. A client sends frames while it receives. After the end of the process, the system would answer these with a reset,
  *    and drop the rest of a download. So a server that stops waits until the client has acknowledged its GOAWAY.
  */
@@ -132,7 +133,10 @@ export class Http2Connection implements ClientConnection {
   hasStalled(now: number, stallMs: number): boolean {
     const uploads = [...this.#streams].filter(({ canWait, isReplying }) => !canWait && !isReplying);
     const uploadBytes = uploads.reduce((sum, { newBytes }) => sum + newBytes / uploads.length, 0);
-    const stalled = new Set(this.#streams.values().filter((one) => one.stalledMs(now, { uploadBytes }) > stallMs));
+    const isHeldUp = uploads.some(({ isUnread }) => isUnread);
+    const stalled = new Set(
+      this.#streams.values().filter((one) => one.stalledMs(now, { uploadBytes, isHeldUp }) > stallMs),
+    );
     for (const { request, isReplying } of stalled) {
       if (!isReplying) request.destroy();
     }

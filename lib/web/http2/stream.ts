@@ -91,6 +91,12 @@ export class Stream implements Claim {
     return this.#status !== undefined;
   }
 
+  /** Whether more of the request's body may come, and the handler does not ask for it now. */
+  get isUnread(): boolean {
+    const { complete, destroyed, isAwaited } = this.request;
+    return !complete && !destroyed && !isAwaited;
+  }
+
   /** Cancels the stream when its client does. Only for streams that last: it would add a tenth to a small reply's cost. */
   watchForReset(): void {
     this.#source.signal.onabort = () => queueMicrotask(() => this.cancel());
@@ -122,13 +128,17 @@ export class Stream implements Claim {
 
   /**
    * For how long the client has made no progress, in milliseconds. Call this at regular intervals. An upload makes at
-   * least the progress of `uploadBytes`, the mean of all on its connection.
+   * least the progress of `uploadBytes`, the mean of all on its connection. It cannot stall while the server
+   * `isHeldUp` with one of them.
    */
-  stalledMs(now: number, { uploadBytes }: { readonly uploadBytes: number }): number {
+  stalledMs(
+    now: number,
+    { uploadBytes, isHeldUp }: { readonly uploadBytes: number; readonly isHeldUp: boolean },
+  ): number {
     const { newBytes, request: { isAwaited } } = this;
     this.#checkedBytes += newBytes;
     const bytes = Math.max(newBytes, isAwaited ? uploadBytes : 0);
-    return this.#stall.look({ bytes, isDue: this.#isBlocked || isAwaited }, now);
+    return this.#stall.look({ bytes, isDue: this.#isBlocked || (isAwaited && !isHeldUp) }, now);
   }
 
   async #respond(): Promise<Response> {

@@ -1,3 +1,4 @@
+import { ServerResponse } from "node:http";
 import { connect, Server } from "node:net";
 import { assert, assertEquals } from "@std/assert";
 import { stepBytes } from "../../../lib/protocol/wire/stall.ts";
@@ -76,6 +77,44 @@ Deno.test({
     assertEquals((await waiting.receive()).text, "/waiting 0");
     assertEquals((await idle.ask({ target: "/idle" })).text, "/idle 0");
     assert(await silent.isEnded());
+  },
+});
+
+Deno.test({
+  name: "a client stalls only while the handler waits for its body",
+  ...needs("net"),
+  fn: async () => {
+    const { promise: gate, resolve: open } = Promise.withResolvers<void>();
+    using clock = new TestClock();
+    await using fixture = await Fixture.open(echoAfter(gate), { headMs: 3_600_000 });
+    using connection = await fixture.connect();
+    await connection.send("PUT / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 9\r\n\r\n");
+    await eventually(() => fixture.underWay === 1, { what: "the request" });
+    for (let second = 0; second < 100; second++) clock.advance(1000);
+    open();
+    assertEquals((await connection.receiveHead()).status, 100);
+    await clock.advanceUntil(() => fixture.traffic.connections === 0, { what: "the end" });
+  },
+});
+
+Deno.test({
+  name: "a large chunk is written in pieces, so that a slow download shows its progress",
+  ...needs("net"),
+  fn: async () => {
+    const lengths: number[] = [];
+    using _ = replaceMethod(
+      ServerResponse.prototype,
+      "write",
+      (write) =>
+        function (this: ServerResponse, ...args: Parameters<typeof write>) {
+          lengths.push(args[0].length);
+          return write.apply(this, args);
+        } as typeof write,
+    );
+    await using fixture = await Fixture.open(() => ({ body: ReadableStream.from([new Uint8Array(1024 ** 2)]) }));
+    using connection = await fixture.connect();
+    assertEquals((await connection.ask({ target: "/" })).body.length, 1024 ** 2);
+    assertEquals(Math.max(...lengths), 128 * 1024);
   },
 });
 

@@ -11,6 +11,7 @@ import { http2Limits } from "../../../lib/web/http2/budget.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { needsOpenssl } from "../../support/certificate_authority.ts";
 import { eventually } from "../../support/eventually.ts";
+import { TestClock } from "../../support/test_clock.ts";
 import { ask } from "../exchange.ts";
 import { echo, Fixture, type FixtureOptions } from "../web_server_fixture.ts";
 import { codes, Http2Client } from "./client.ts";
@@ -128,6 +129,26 @@ test("an upload may wait for its turn while its client sends another", async () 
   await client.send(second, film.subarray(0, 9));
   client.finish(second);
   assertEquals([later.status, (await first.answer()).status, (await second.answer()).status], [400, 200, 200]);
+});
+
+test("an upload does not stall while the server does not read another one, which can fill their window", async () => {
+  using clock = new TestClock();
+  const { promise: gate, resolve: read } = Promise.withResolvers<void>();
+  let begunCount = 0;
+  await using fixture = await open(async (request) => {
+    if (++begunCount === 1) await gate;
+    return await echo(request);
+  });
+  await using client = await Http2Client.open(fixture.web.port);
+  const uploads = [1, 2].map(() => beginUpload(client, { "Content-Length": `${film.length}` }));
+  await eventually(() => begunCount === 2);
+  for (let second = 0; second < 100; second++) clock.advance(1000);
+  read();
+  for (const upload of uploads) {
+    await client.send(upload, film);
+    client.finish(upload);
+    assertEquals((await upload.answer()).text, `/up ${film.length}`);
+  }
 });
 
 test("chunks may use their memory again, and a failure among them resets the stream", async () => {
