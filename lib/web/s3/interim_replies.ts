@@ -1,5 +1,5 @@
 /**
- * Interim replies: keep `aws` and boto3 from timing out while an object is copied to a server behind a slow line.
+ * Interim replies: keep `aws` and boto3 from timing out while an object is copied over a slow line.
  *
  * These clients give up after 60 s without a byte, and send the object again, which makes the line slower still. They
  * skip any number of "100 Continue" (RFC 9110, section 15.2). Other clients get none: Go's before 1.23 accepts five.
@@ -13,7 +13,7 @@ export const interimMs = 25_000;
 /** Repeats "100 Continue" after the body of a request has arrived, until the result is disposed of. */
 export function keepWaiting(request: WebRequest): Disposable | undefined {
   const { sendContinue, headers } = request;
-  if (sendContinue === undefined || !/\bbotocore\//i.test(headers["user-agent"] ?? "")) return undefined;
+  if (sendContinue === undefined || !/\b(?:aws-cli|botocore)\//i.test(headers["user-agent"] ?? "")) return undefined;
   const timer = setInterval(() => request instanceof Readable && request.complete && sendContinue(), interimMs);
   return { [Symbol.dispose]: () => clearInterval(timer) };
 }

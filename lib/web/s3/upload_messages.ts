@@ -3,12 +3,15 @@
  * ring (`uploads.ts`) and to a mounted folder (`mounted_uploads.ts`).
  */
 import type { ClientFile } from "../../files/client_file.ts";
+import { StatusError } from "../../files/problem.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
 import type { Facts } from "../../protocol/records/facts.ts";
 import { childElements, readXml, textIn } from "../../protocol/xml.ts";
 import type { BodyRange } from "../../storage/store.ts";
 import type { Reply } from "../http/reply.ts";
 import { owner } from "./buckets.ts";
+import { interimMs } from "./interim_replies.ts";
 import { fieldOf, type Payload, type Sum } from "./payload.ts";
 import { describeError, knownError, S3Error } from "./s3_error.ts";
 import { partsMax, type S3Request } from "./s3_request.ts";
@@ -157,26 +160,47 @@ export async function replyWhenDone(work: Promise<string>, requestId: string): P
   return { headers: { "Content-Type": "application/xml" }, body: result ?? spaced(work, requestId) };
 }
 
+/**
+ * As {@linkcode replyWhenDone}, for a copy. It keeps its status for longer, and a late error breaks the connection:
+ * some clients take any XML after the status 200 for a copy, and would delete the source of a move.
+ */
+export async function replyWhenCopied(work: Promise<string>): Promise<Reply> {
+  const result = await resultSoon(work, interimMs);
+  const logged = () =>
+    work.catch((cause) => {
+      log.warn(() => `Cannot copy an object: ${messageOf(cause)}`);
+      throw new StatusError(500, "The copy has failed", { cause });
+    });
+  return { headers: { "Content-Type": "application/xml" }, body: result ?? afterSpaces(logged()) };
+}
+
 /** The answer to a request that takes long: spaces, so that the client does not time out, and then the XML. */
-export async function* spaced(work: Promise<string>, requestId: string): AsyncGenerator<string> {
-  const settled = work.catch((error: unknown) => {
+export function spaced(work: Promise<string>, requestId: string): AsyncGenerator<string> {
+  return afterSpaces(work.catch((error: unknown) => {
     const known = knownError(error);
     if (known === undefined) log.error(() => `Cannot complete an upload: ${String(error)}`);
     return describeError(known ?? new S3Error("InternalError", "This server has failed"), requestId);
-  });
-  yield '<?xml version="1.0" encoding="UTF-8"?>\n';
-  for (;;) {
-    const result = await resultSoon(settled);
-    if (result !== undefined) return yield result.replace(/^<\?xml.*\?>\n/, "");
-    yield " ";
-  }
+  }));
 }
 
-/** The result of some work; `undefined` if it takes longer than {@linkcode patienceMs}. */
-async function resultSoon<Result>(work: Promise<Result>): Promise<Result | undefined> {
+function afterSpaces(work: Promise<string>): AsyncGenerator<string> {
+  // Avoids an unhandled rejection if the client has gone.
+  work.catch(() => {});
+  return (async function* () {
+    yield '<?xml version="1.0" encoding="UTF-8"?>\n';
+    for (;;) {
+      const result = await resultSoon(work);
+      if (result !== undefined) return yield result.replace(/^<\?xml.*\?>\n/, "");
+      yield " ";
+    }
+  })();
+}
+
+/** The result of some work; `undefined` if it takes longer than `waitMs`. */
+async function resultSoon<Result>(work: Promise<Result>, waitMs = patienceMs): Promise<Result | undefined> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<undefined>((resolve) => {
-    timer = setTimeout(() => resolve(undefined), patienceMs);
+    timer = setTimeout(() => resolve(undefined), waitMs);
   });
   try {
     return await Promise.race([work, late]);

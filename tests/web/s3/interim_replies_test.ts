@@ -5,10 +5,12 @@ import { interimMs, keepWaiting } from "../../../lib/web/s3/interim_replies.ts";
 import { TestClock } from "../../support/test_clock.ts";
 
 const aws = "aws-cli/1.45.11 Python/3.11.7 botocore/1.43.11";
+const aws2 = "aws-cli/2.36.47 md/awscrt#0.29.1 ua/2.1 os/linux#6.1 lang/python#3.12.15";
 
 for (
   const { client, agent, complete, replies } of [
     { client: "aws", agent: aws, complete: true, replies: 2 },
+    { client: "aws 2", agent: aws2, complete: true, replies: 2 },
     { client: "aws, while it still sends", agent: aws, complete: false, replies: 0 },
     { client: "rclone", agent: "rclone/v1.60.1", complete: true, replies: 0 },
   ]
