@@ -126,6 +126,11 @@ export class Pipeline {
     );
   }
 
+  /** Returns the result of `work`. Meanwhile, the server does not take an unread body for a stalled client. */
+  keepBodyDuring<Result>(work: Promise<Result>): Promise<Result> {
+    return this.#connection.reportProgressDuring(work);
+  }
+
   /** Closes the connection for this reason, such as an invalid answer. Returns the error for the request. */
   abandon(request: ClientRequest, reason: string, options: ErrorOptions = {}): RingError {
     this.close(reason);

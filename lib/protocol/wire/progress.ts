@@ -9,7 +9,8 @@
  * accepts nothing for a long time. Only the receiver sees each packet, so it decides whether a body is too slow
  * (`stall.ts`). Older releases ignore `progressMs`, and never ask for reports.
  *
- * A server repeats the last report while it passes the body on to the other servers. That line may be slow, too.
+ * A server repeats the last report while it passes the body on to the other servers, or to a bucket. That line may be
+ * slow, too.
  */
 import type { FrameConnection } from "./connection.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
@@ -45,7 +46,7 @@ export class ProgressReporter {
   /** Sends reports until `work` has ended, if the other side has asked for any. The work needs a timeout of its own. */
   async during<Result>(work: Promise<Result>): Promise<Result> {
     if (this.#progressMs === undefined) return await work;
-    const timer = setInterval(() => this.#body ?? this.#send({ receiving: false }), this.#progressMs);
+    const timer = setInterval(() => this.#repeat(), this.#progressMs);
     return await work.finally(() => clearInterval(timer));
   }
 
@@ -61,6 +62,13 @@ export class ProgressReporter {
 
   stop(): void {
     clearTimeout(this.#timer);
+  }
+
+  /** Reports that work goes on, unless a read has scheduled a report. */
+  #repeat(): void {
+    if (this.#timer !== undefined && this.#body !== undefined) return;
+    if (this.#body !== undefined) this.#body.isReported = true;
+    this.#send({ receiving: this.#body !== undefined });
   }
 
   #report(): void {

@@ -18,6 +18,9 @@ export const stallMs = 30_000;
 /** How many bytes have to be transferred within `stallMs`. */
 export const stepBytes = 4096;
 
+/** The lowest speed that is assumed where nobody reports progress, in bytes a millisecond (0.8 Mbit/s). */
+export const slowRateMin = 100;
+
 /** The longest interval between two checks of a connection, in milliseconds. */
 const lookMsMax = 1000;
 
@@ -72,8 +75,10 @@ export class Route {
    * How many more milliseconds a connection gets whose timeout has ended `overdueMs` ago: until all transfers have been
    * still for `quietMs`.
    */
-  graceMs({ overdueMs, quietMs }: { overdueMs: number; quietMs: number }): number {
-    return Math.max(0, Math.min(crowdedMsMax - overdueMs, this.#busyAt + quietMs - performance.now()));
+  graceMs(
+    { overdueMs, quietMs, overdueMsMax = crowdedMsMax }: { overdueMs: number; quietMs: number; overdueMsMax?: number },
+  ): number {
+    return Math.max(0, Math.min(overdueMsMax - overdueMs, this.#busyAt + quietMs - performance.now()));
   }
 }
 

@@ -6,10 +6,11 @@
  */
 import { MountError } from "../../files/problem.ts";
 import { type BodyWriter, StoreFullError, type WrittenBody } from "../../storage/store.ts";
-import { tooManyUploads } from "./upload_slots.ts";
 
 /** How many bytes all spools of a server have at most. */
 const spooledBytesMax = 1024 ** 3;
+
+const tooManyUploads = "Too many files are being uploaded to buckets; try again";
 
 /** The disk space for the spools of one server. */
 export class SpoolSpace {

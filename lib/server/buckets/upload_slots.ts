@@ -1,8 +1,7 @@
 /**
  * Upload slots: limits the memory of uploads to buckets. Each upload has two parts in memory, so only a limited number
- * run at a time, and the others wait.
+ * run at a time, and the others wait. The wait has no timeout: each running upload ends if its client or store stalls.
  */
-import { MountError } from "../../files/problem.ts";
 import { partBytesOf } from "../../protocol/internal_files/mount.ts";
 
 /** How many bytes of large uploads to buckets a server has in memory. */
@@ -11,16 +10,9 @@ const uploadBytesMax = 128 * 1024 ** 2;
 /** The space that a small upload takes, in bytes: each needs a connection, too. */
 const smallUploadBytes = uploadBytesMax / 16;
 
-/** How long an upload waits for its turn, in milliseconds: less than a client may take to send the next bytes. */
-const turnMsMax = 20_000;
-
-/** The error for an upload that cannot wait any longer. */
-export const tooManyUploads = "Too many files are being uploaded to buckets; try again";
-
 /** Options of {@linkcode UploadSlots.take}. */
 export interface TakeOptions {
-  readonly waitMs?: number;
-  /** Runs while the upload waits. The timeout begins after it has ended. */
+  /** Runs while the upload waits. */
   readonly meanwhile?: (isWaiting: () => boolean) => Promise<void>;
 }
 
@@ -38,12 +30,12 @@ export class UploadSlots {
   /**
    * Waits until there is space for an upload of `size` bytes. Returns a function to call at its end.
    *
-   * @throws {MountError} If that takes too long. And what `meanwhile` throws.
+   * @throws What `meanwhile` throws.
    */
-  async take(size = Infinity, { waitMs = turnMsMax, meanwhile }: TakeOptions = {}): Promise<() => void> {
+  async take(size = Infinity, { meanwhile }: TakeOptions = {}): Promise<() => void> {
     const parts = 2 * partBytesOf(Number.isFinite(size) ? size : 0);
     const bytes = Math.min(Math.max(smallUploadBytes, Math.min(size, parts)), uploadBytesMax);
-    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const { promise, resolve } = Promise.withResolvers<void>();
     const upload = { bytes, start: resolve };
     const end = () => {
       if (!this.#waiting.delete(upload)) this.#free += bytes;
@@ -52,17 +44,13 @@ export class UploadSlots {
     };
     this.#waiting.add(upload);
     this.#startNext();
-    let timer: ReturnType<typeof setTimeout> | undefined;
     try {
       await meanwhile?.(() => this.#waiting.has(upload));
-      timer = setTimeout(() => reject(new MountError(tooManyUploads)), waitMs);
       await promise;
       return end;
     } catch (error) {
       end();
       throw error;
-    } finally {
-      clearTimeout(timer);
     }
   }
 

@@ -120,6 +120,8 @@ export interface Patience {
   readonly connectMs: number;
   /** For the store to take or send the next bytes, and for the answer to a request that only reads. */
   readonly idleMs: number;
+  /** For any sign of life, while large bodies may fill the line (`store_line.ts`). */
+  readonly crowdedIdleMs: number;
   /** For how long a request is repeated if the store does not answer. */
   readonly silentMs: number;
   /** For how long a request is repeated if the store answers that it is busy. */

@@ -12,7 +12,7 @@ import { emptyBodySha256, encodeText, signatureDate, signContent } from "../../p
 import { childElements, readXml, textIn, type XmlElement, XmlError } from "../../protocol/xml.ts";
 import { BucketError, errorOfAnswer } from "./bucket_error.ts";
 import type { BucketAddress, Credentials, Patience } from "./bucket_types.ts";
-import { patienceDefault, type StoreAnswer, StoreConnection } from "./store_connection.ts";
+import { patienceDefault, type StoreAnswer, StoreConnection, StoreTimeoutError } from "./store_connection.ts";
 
 /** The region of stores that have none, and the first that is tried. */
 const regionDefault = "us-east-1";
@@ -70,7 +70,8 @@ export class StoreClient {
 
   #connect(): StoreConnection {
     const { authority } = this.#credentials;
-    return new StoreConnection(this.#endpoint, this.#patience, authority);
+    const check = () => this.#send({ method: "HEAD" });
+    return new StoreConnection(this.#endpoint, { patience: this.#patience, authority, check });
   }
 
   close(): void {
@@ -83,7 +84,7 @@ export class StoreClient {
    * @throws {BucketError}
    */
   async ask<Result>(call: Call<Result>, read: (answer: StoreAnswer) => Promise<Result> | Result): Promise<Result> {
-    const begun = performance.now();
+    let begun = performance.now();
     /** When the first of the tries began that the store has not answered. */
     let silentSince = begun;
     for (let tries = 1, pauseMs = this.#patience.pauseMs;; tries++) {
@@ -94,6 +95,10 @@ export class StoreClient {
         if (tries > 1 && (error.status === 404 || error.kind === "conflict")) {
           const written = await call.findWritten?.();
           if (written !== undefined) return written;
+        }
+        // A transfer that breaks has its retries, however long it has taken on a slow line.
+        if (tries === 1 && call.body && !(error.cause instanceof StoreTimeoutError)) {
+          begun = silentSince = performance.now();
         }
         const isSilent = error.status === undefined;
         const { silentMs, busyMs } = this.#patience;

@@ -6,14 +6,17 @@
  */
 import { Buffer } from "node:buffer";
 import { connectTcp } from "../../protocol/wire/opening.ts";
+import { stallMs } from "../../protocol/wire/stall.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { BucketError } from "./bucket_error.ts";
 import type { Patience } from "./bucket_types.ts";
 import { type BodyLength, bodyLengthOf, type ResponseHead, ResponseReader } from "./response_reader.ts";
+import { StoreLine, type Transfer } from "./store_line.ts";
 
 export const patienceDefault: Patience = {
   connectMs: 3000,
   idleMs: 6000,
+  crowdedIdleMs: stallMs,
   silentMs: 5000,
   busyMs: 20_000,
   keepMs: 30_000,
@@ -22,6 +25,9 @@ export const patienceDefault: Patience = {
 
 /** How many bytes are written at once, to notice whether an upload still moves. */
 const pieceBytes = 256 * 1024;
+
+/** The largest body that fills no line, in bytes. */
+const smallBytesMax = 64 * 1024;
 
 /** How many idle connections are kept. */
 export const idleConnectionsMax = 16;
@@ -49,19 +55,32 @@ export interface StoreAnswer {
   close(): void;
 }
 
+/** The cause of a {@linkcode BucketError} if the store was silent for too long. */
+export class StoreTimeoutError extends Error {}
+
+/** Options of {@linkcode StoreConnection}. */
+export interface StoreOptions {
+  readonly patience: Patience;
+  /** The certificates of an authority, in PEM, beside the public ones. */
+  readonly authority?: string | undefined;
+  /** Sends a request that changes nothing, to find out whether the store is alive. */
+  readonly check: () => Promise<StoreAnswer>;
+}
+
 /** Sends requests to one store. */
 export class StoreConnection {
   readonly #endpoint: URL;
   readonly #patience: Patience;
-  /** The certificates of an authority, in PEM, beside the public ones. */
   readonly #authority: string | undefined;
+  readonly #line: StoreLine;
   #idle: OpenConnection[] = [];
   #isClosed = false;
 
-  constructor(endpoint: URL, patience: Patience, authority?: string) {
+  constructor(endpoint: URL, { patience, authority, check }: StoreOptions) {
     this.#endpoint = endpoint;
     this.#patience = patience;
     this.#authority = authority;
+    this.#line = new StoreLine(patience, async () => (await check()).close());
   }
 
   /** Ends the idle connections, and each other one after its answer. */
@@ -102,8 +121,8 @@ export class StoreConnection {
     const isEncrypted = protocol === "https:";
     const hostname = host.replace(/^\[(.*)\]$/, "$1");
     const timeout = new AbortController();
-    const late = new Error(`no connection within ${connectMs / 1000} s`);
-    const timer = setTimeout(() => timeout.abort(late), connectMs);
+    const timer = new Timer((error) => timeout.abort(error), (overdueMs) => this.#line.graceMs(overdueMs));
+    timer.start(connectMs, "no connection within");
     const signals = AbortSignal.any([timeout.signal, ...signal === undefined ? [] : [signal]]);
     try {
       const address = { host: hostname, port: Number(port) || (isEncrypted ? 443 : 80) };
@@ -115,6 +134,7 @@ export class StoreConnection {
         idleMs,
         keepMs,
         endpoint: this.#endpoint,
+        line: this.#line,
         onIdle: () => this.#keep(connection),
       });
       return connection;
@@ -122,7 +142,7 @@ export class StoreConnection {
       signal?.throwIfAborted();
       throw failureOf(cause, this.#endpoint);
     } finally {
-      clearTimeout(timer);
+      timer.stop();
     }
   }
 }
@@ -161,6 +181,7 @@ interface ConnectionOptions {
   readonly onIdle: () => void;
   /** The URL of the store, for error messages. */
   readonly endpoint: URL;
+  readonly line: StoreLine;
 }
 
 /** One connection, which carries one request at a time. */
@@ -168,7 +189,12 @@ class OpenConnection {
   readonly #stream: Deno.Conn;
   readonly #options: ConnectionOptions;
   readonly #reader: ResponseReader;
-  readonly #timer = new Timer((reason) => this.close(this.#failure(new Error(reason))));
+  readonly #timer = new Timer(
+    (error) => this.close(this.#failure(error)),
+    (overdueMs) => this.#isIdle ? 0 : this.#options.line.graceMs(overdueMs, this.#transfer),
+  );
+  /** The large body that is being sent and not answered yet, or that is being received. */
+  #transfer: Transfer | undefined;
   /** The head of the next answer. It ends without one when the store ends the connection. */
   #head: Promise<ResponseHead | undefined>;
   #isIdle = false;
@@ -194,6 +220,7 @@ class OpenConnection {
     this.#isClosed = true;
     this.#reason = reason;
     this.#timer.stop();
+    this.#endTransfer();
     this.#stream.close();
   }
 
@@ -213,9 +240,11 @@ class OpenConnection {
       if (isReusable && isSent && !this.#reader.hasReceived) this.#rest();
       else this.close();
     };
+    const uploadBytes = request.body?.length ?? 0;
+    if (uploadBytes > smallBytesMax) this.#beginTransfer({ uploadBytes });
     const sent = this.#write(request).then(() => {
       isSent = true;
-      if (!isAnswered) this.#timer.start(answerMs, `no answer within ${answerMs / 1000} s`);
+      if (!isAnswered) this.#timer.start(answerMs, "no answer within");
     });
     // The answer tells why the store reads no further, or the connection ends.
     sent.catch(() => {});
@@ -223,6 +252,7 @@ class OpenConnection {
       const head = await this.#head;
       isAnswered = true;
       this.#timer.pause();
+      this.#endTransfer();
       if (head === undefined) throw new Error("it has closed the connection");
       const { status, headers } = head;
       const length = bodyLengthOf(head, method);
@@ -243,6 +273,7 @@ class OpenConnection {
       for (let written = 0; written < piece.length;) {
         this.#expectMove();
         written += await this.#stream.write(piece.subarray(written));
+        this.#noteProgress();
       }
     }
   }
@@ -253,6 +284,7 @@ class OpenConnection {
     const pieces = this.#reader.readBody(length);
     // The reader of the body may stop after its last byte.
     let left = typeof length === "number" ? length : Infinity;
+    if (typeof length === "number" && length > smallBytesMax) this.#beginTransfer({ uploadBytes: 0 });
     try {
       for (;;) {
         // It may also take its time between two pieces.
@@ -260,6 +292,7 @@ class OpenConnection {
         const next = await pieces.next();
         this.#timer.pause();
         if (next.done) break;
+        this.#noteProgress();
         left -= next.value.length;
         yield next.value;
       }
@@ -276,16 +309,31 @@ class OpenConnection {
   }
 
   #expectMove(): void {
-    const { idleMs } = this.#options;
-    this.#timer.start(idleMs, `no data was transferred for ${idleMs / 1000} s`);
+    this.#timer.start(this.#options.idleMs, "no data was transferred for");
+  }
+
+  #beginTransfer(transfer: Transfer): void {
+    if (this.#isClosed) return;
+    this.#transfer = transfer;
+    this.#options.line.begin(transfer);
+  }
+
+  #noteProgress(): void {
+    if (this.#transfer !== undefined) this.#options.line.noteProgress();
+  }
+
+  #endTransfer(): void {
+    if (this.#transfer !== undefined) this.#options.line.end(this.#transfer);
+    this.#transfer = undefined;
   }
 
   /** Waits for another request. */
   #rest(): void {
+    this.#endTransfer();
     this.#head = this.#readHead();
     this.#isIdle = true;
     const { keepMs, onIdle } = this.#options;
-    this.#timer.start(keepMs, `no request for ${keepMs / 1000} s`);
+    this.#timer.start(keepMs, "no request for");
     onIdle();
   }
 
@@ -329,10 +377,15 @@ function* piecesOf(body: Uint8Array = new Uint8Array(0)): Generator<Uint8Array> 
   }
 }
 
-/** Calls a function with a reason, unless it is started again, paused or stopped in time. */
+/** Calls a function with an error, unless it is started again, paused or stopped in time. */
 class Timer {
-  readonly #onLate: (reason: string) => void;
+  readonly #onLate: (error: StoreTimeoutError) => void;
+  readonly #graceMs: (overdueMs: number) => number;
+  /** The error message without the time at its end. */
   #reason = "";
+  /** The timeout, and the grace that was added to it, in milliseconds. */
+  #limitMs = 0;
+  #addedMs = 0;
   /** When to call the function, as `performance.now()` has it. */
   #at = Infinity;
   /** Is set again only when it fires, or would fire too late: each answer starts the timer several times. */
@@ -340,14 +393,18 @@ class Timer {
   #firesAt = Infinity;
   #isStopped = false;
 
-  constructor(onLate: (reason: string) => void) {
+  /** `graceMs` returns how much longer to wait when the time is over. */
+  constructor(onLate: (error: StoreTimeoutError) => void, graceMs: (overdueMs: number) => number) {
     this.#onLate = onLate;
+    this.#graceMs = graceMs;
   }
 
   start(milliseconds: number, reason: string): void {
     if (this.#isStopped) return;
     this.#at = performance.now() + milliseconds;
     this.#reason = reason;
+    this.#limitMs = milliseconds;
+    this.#addedMs = 0;
     if (this.#firesAt > this.#at) this.#set(milliseconds);
   }
 
@@ -370,7 +427,14 @@ class Timer {
   #handle(): void {
     this.#firesAt = Infinity;
     const left = this.#at - performance.now();
-    if (left <= 0) this.#onLate(this.#reason);
-    else if (left < Infinity) this.#set(Math.ceil(left));
+    if (left === Infinity) return;
+    if (left > 0) return this.#set(Math.ceil(left));
+    const graceMs = this.#graceMs(-left);
+    if (graceMs > 0) {
+      this.#addedMs = graceMs - left;
+      return this.#set(Math.ceil(graceMs));
+    }
+    const seconds = this.#limitMs / 1000 + Math.round(this.#addedMs / 1000);
+    this.#onLate(new StoreTimeoutError(`${this.#reason} ${seconds} s`));
   }
 }

@@ -71,7 +71,7 @@ async function copyFile({ remote, client, record, name }: SingleMove): Promise<S
   const options = { size, contentType, replaces: "", source: record.name, ...(modified !== undefined && { modified }) };
   // A large file is sent over another connection while it is received.
   const { stamp } = size > inlineBytesMax
-    ? await remote.ask((writer) => writer.put(name, { ...options, body })).catch((error) => {
+    ? await client.keepDownloadDuring(remote.ask((writer) => writer.put(name, { ...options, body }))).catch((error) => {
       // The next request would wait for the rest of the body.
       client.close();
       throw error;

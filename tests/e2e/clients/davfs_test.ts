@@ -11,7 +11,7 @@ const canMount = Deno.build.os === "linux" && !needs("run", "sys").ignore && Den
 testOnMachine("davfs2 can write, rename and delete files in a folder", async (machine) => {
   const { directory: cwd } = machine;
   const [first = "", second = ""] = (await machine.startRing(2)).map(webOrigin);
-  await makeFiles(cwd, { "davfs2.conf": "ask_auth 0\ndelay_upload 0\n", "mnt/none": "" });
+  await makeFiles(cwd, { "davfs2.conf": "ask_auth 0\ndelay_upload 0\nread_timeout 3600\n", "mnt/none": "" });
   const options = `conf=${cwd}/davfs2.conf`;
   await runProgram(["mount", "-t", "davfs", "-o", options, `${first}/`, "mnt"], { cwd });
   const get = async (path: string) => {

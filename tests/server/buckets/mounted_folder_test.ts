@@ -46,7 +46,7 @@ testWithNet("an upload that the store refuses makes room for the next one", () =
     const received = await folder.receive(chunks, { name, size: 3 });
     const { answer } = await folder.request({ type: "PUT", item: name, contentType: "video/x", ...received });
     assertEquals(answer.status, 502);
-    await slots.take(3, { waitMs: 1000 });
+    await slots.take(3);
   });
 });
 

@@ -98,7 +98,7 @@ Deno.test("an upload without space for its spool is refused, and keeps neither s
       await assertRejects(() => slots.take(3, { meanwhile: (isWaiting) => spool.fill(isWaiting) }), MountError);
     }
     end();
-    await slots.take(1024 ** 4, { waitMs: 1 });
+    await slots.take(1024 ** 4);
     assertEquals(space.freeBytes, freeBytes);
   }
 });

@@ -1,5 +1,5 @@
-import { assertEquals, assertRejects } from "@std/assert";
-import { MountError } from "../../../lib/files/problem.ts";
+import { assertEquals } from "@std/assert";
+import { setImmediate } from "node:timers/promises";
 import { UploadSlots } from "../../../lib/server/buckets/upload_slots.ts";
 
 const mebibyte = 1024 ** 2;
@@ -7,14 +7,10 @@ const mebibyte = 1024 ** 2;
 /** How many uploads of this size run at a time. */
 async function countRunning(size: number | undefined): Promise<number> {
   const slots = new UploadSlots();
-  for (let count = 0;; count++) {
-    try {
-      await slots.take(size, { waitMs: 1 });
-    } catch (error) {
-      if (error instanceof MountError) return count;
-      throw error;
-    }
-  }
+  let count = 0;
+  for (let upload = 0; upload < 20; upload++) void slots.take(size).then(() => count++);
+  await setImmediate();
+  return count;
 }
 
 Deno.test("uploads take the memory that they need", async () => {
@@ -33,12 +29,4 @@ Deno.test("uploads above the limit wait, and continue in their order", async () 
   ends[1]?.();
   await waiting[1];
   assertEquals(begun, ["a", "b"]);
-});
-
-Deno.test("an upload that waits for too long is refused, and takes no room", async () => {
-  const slots = new UploadSlots();
-  const ends = await Promise.all(Array.from({ length: 8 }, () => slots.take()));
-  await assertRejects(() => slots.take(1, { waitMs: 1 }), MountError, "try again");
-  ends[0]?.();
-  await slots.take(undefined, { waitMs: 1 });
 });

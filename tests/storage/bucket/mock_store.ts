@@ -15,6 +15,7 @@ export type MockAnswer = string | {
 export const patience: Patience = {
   connectMs: 10_000,
   idleMs: 10_000,
+  crowdedIdleMs: 10_000,
   silentMs: 10_000,
   busyMs: 10_000,
   keepMs: 10_000,

@@ -26,7 +26,8 @@ class RawStore implements AsyncDisposable {
   constructor(texts: readonly string[], patience = longPatience) {
     this.#texts = [...texts];
     const { port } = this.#listener.addr;
-    this.connection = new StoreConnection(new URL(`http://127.0.0.1:${port}`), patience);
+    const check = () => this.connection.send(request);
+    this.connection = new StoreConnection(new URL(`http://127.0.0.1:${port}`), { patience, check });
     this.#accepting = this.#accept();
   }
 
