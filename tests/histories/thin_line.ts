@@ -1,5 +1,5 @@
 /** A thin line between the servers of a process: all large bodies that travel between them share its rate equally. */
-import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
+import { ConnectionError, FrameConnection } from "../../lib/protocol/wire/connection.ts";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { replaceMethod } from "../server/double.ts";
 
@@ -20,8 +20,9 @@ export class ThinLine implements Disposable {
 
   constructor(bytesPerSecond: number) {
     this.#bytesPerSecond = bytesPerSecond;
-    const slowed = new WeakSet<FrameConnection>();
-    const carry = (chunks: AsyncIterable<Uint8Array>) => this.#carry(chunks);
+    // Servers keep connections open for bodies, and have called `receive` on these before.
+    const spared = new WeakSet<FrameConnection>();
+    const carry = (chunks: AsyncIterable<Uint8Array>, connection: FrameConnection) => this.#carry(chunks, connection);
     this.#replaced.use(
       replaceMethod(
         FrameConnection.prototype,
@@ -30,8 +31,8 @@ export class ThinLine implements Disposable {
           async function (this: FrameConnection, bytesMax) {
             const received = await receive.call(this, bytesMax);
             const { value, size = 0 } = received ?? {};
-            if ((value?.type === "BODY" || value?.type === "FETCH") && size > inlineBytesMax) slowed.add(this);
-            else slowed.delete(this);
+            if ((value?.type === "BODY" || value?.type === "FETCH") && size > inlineBytesMax) spared.delete(this);
+            else spared.add(this);
             return received;
           },
       ),
@@ -39,7 +40,7 @@ export class ThinLine implements Disposable {
     this.#replaced.use(
       replaceMethod(FrameConnection.prototype, "body", (body) =>
         function (this: FrameConnection) {
-          return slowed.has(this) ? carry(body.call(this)) : body.call(this);
+          return spared.has(this) ? body.call(this) : carry(body.call(this), this);
         }),
     );
   }
@@ -48,11 +49,15 @@ export class ThinLine implements Disposable {
     this.#replaced.dispose();
   }
 
-  async *#carry(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+  async *#carry(
+    chunks: AsyncIterable<Uint8Array>,
+    connection: FrameConnection,
+  ): AsyncGenerator<Uint8Array, void, void> {
     this.bodiesMax = Math.max(this.bodiesMax, ++this.#bodies);
     try {
       for await (const chunk of chunks) {
         for (let start = 0; start < chunk.length; start += packetBytes) {
+          if (connection.closed) throw new ConnectionError("the connection is closed");
           const packet = chunk.subarray(start, start + packetBytes);
           await this.#pass(packet.length);
           yield packet;

@@ -218,6 +218,7 @@ await loadPart({
   "tests/server/own_tls_test.ts": () => import("../server/own_tls_test.ts"),
   "tests/server/peers/bodies/body_connections_test.ts": () => import("../server/peers/bodies/body_connections_test.ts"),
   "tests/server/peers/bodies/growing_body_test.ts": () => import("../server/peers/bodies/growing_body_test.ts"),
+  "tests/server/peers/bodies/known_bytes_test.ts": () => import("../server/peers/bodies/known_bytes_test.ts"),
   "tests/server/peers/bodies/partial_bodies_test.ts": () => import("../server/peers/bodies/partial_bodies_test.ts"),
   "tests/server/peers/find_gone_test.ts": () => import("../server/peers/find_gone_test.ts"),
   "tests/server/peers/nat/later_probe_test.ts": () => import("../server/peers/nat/later_probe_test.ts"),

@@ -110,6 +110,8 @@ const factChoice: Choice<Facts> = {
   following: false,
   forPreview: false,
   stagedAgainBy: false,
+  joins: false,
+  copies: false,
 };
 
 /** The status for a visitor or a key. `maySee` tells whether the client may know a mounted folder. */

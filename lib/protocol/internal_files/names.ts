@@ -169,3 +169,8 @@ export function subjectOf(name: string): Subject {
       return ring;
   }
 }
+
+/** The name of a part of an S3 upload. */
+export function partName(id: string, number: number): string {
+  return `${internalNames.parts}${id}/${String(number).padStart(5, "0")}`;
+}

@@ -5,7 +5,7 @@
  * stored without its body: if the disk does not have the body, it is fetched from another server first.
  */
 import type { Address } from "../address.ts";
-import { changeName, type FileRecord, hasLargeBody, isLargePart, newerOf } from "../file_record.ts";
+import { changeName, type FileRecord, hasLargeBody, isLargePart, newerOf, partsFolder } from "../file_record.ts";
 import type { Parts } from "../parts.ts";
 import type { Token, WriteOutcome } from "../step.ts";
 import { type FetchKind, FetchQueues } from "./fetch_queues.ts";
@@ -61,6 +61,8 @@ export class LocalStore {
   readonly #sharing = new Map<string, Waiting[]>();
   /** The fetches that are running, and not cancelled. */
   readonly #fetching = new Map<Token, StoreJob>();
+  /** The jobs of parts that were deleted or replaced before their bodies arrived. */
+  readonly #outdated = new WeakSet<StoreJob>();
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -111,8 +113,17 @@ export class LocalStore {
       if (name !== changeName) privateDue.noteStored(record);
       if (name !== changeName) due.noteStored(record);
       else if (firstFiles.areIn(record)) due.review();
+      if (name.startsWith(partsFolder)) this.#endOlderParts(record);
       end(result);
     });
+  }
+
+  /** Ends the transfers of the parts that a record has replaced: nobody keeps older versions of a part. */
+  #endOlderParts({ name, stamp }: FileRecord): void {
+    for (const job of this.#jobs) {
+      if (job.record.name === name && job.record.stamp < stamp && isLargePart(job.record)) this.#outdated.add(job);
+    }
+    this.#cancel((job) => this.#outdated.has(job));
   }
 
   /** Finds the records in a write that could not be stored. */
@@ -185,7 +196,8 @@ export class LocalStore {
   #fetchNext(): void {
     for (let next = this.#queues.takeNext(); next !== undefined; next = this.#queues.takeNext()) {
       const { job, then } = next;
-      if (job.isWanted?.() ?? true) this.#fetch(job, then);
+      if (this.#outdated.delete(job)) this.#write(job, then);
+      else if (job.isWanted?.() ?? true) this.#fetch(job, then);
       else then({ status: "failed", reason: "bodyMissing" });
     }
   }

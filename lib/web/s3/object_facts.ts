@@ -60,22 +60,23 @@ function withoutFraming(encoding: string): string {
  * @throws {S3Error} If they are too long.
  */
 export function encodeFacts(facts: Facts): string {
-  const { acl, etag, headers = {}, key, meta = {}, parts, sum, type } = facts;
-  const encode = (parts: Facts["parts"]) =>
+  const { acl, copies, etag, headers = {}, joins, key, meta = {}, parts, sum, type } = facts;
+  const encode = (optional: Pick<Facts, "joins" | "parts">) =>
     withFacts(undefined, {
       acl,
+      copies,
       etag,
       headers: Object.keys(headers).length === 0 ? undefined : headers,
       key,
       meta: Object.keys(meta).length === 0 ? undefined : meta,
-      parts,
+      ...optional,
       sum,
       type,
     });
-  const whole = encode(parts);
+  const whole = encode({ joins, parts });
   if (!isLongerThan(whole, factsBytesMax)) return whole;
-  // The sizes of parts can be left out: most clients never ask for them.
-  const text = encode(undefined);
+  // The facts about parts can be left out: most clients never ask for their sizes.
+  const text = encode({});
   if (!isLongerThan(text, factsBytesMax)) return text;
   const message = `The metadata and header fields have more than ${factsBytesMax} bytes`;
   throw new S3Error("MetadataTooLarge", message);

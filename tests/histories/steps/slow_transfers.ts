@@ -1,6 +1,6 @@
 /**
- * A step in which the second of two servers is behind a thin line. A program uploads an object in parts, or the owner
- * deploys a video while that server catches up with private photos.
+ * A step in which the second of two servers is behind a thin line. A program uploads or copies an object in parts, or
+ * the owner deploys a video while that server catches up with private photos.
  *
  * The sizes are a hundredth of the real ones, and the times are real: a part takes 13 s, as 8 MB do at 5 Mbit/s.
  */
@@ -18,7 +18,7 @@ const fileBytes = 80_000;
 const fileSeconds = fileBytes / bytesPerSecond;
 
 /** How many parts an upload has, and how many of them the program sends at once. */
-const [partCount, lanes] = [9, 3];
+const [partCount, lanesDefault] = [9, 3];
 
 /** The longest wait for the answer to a part, in seconds. */
 const partSecondsMax = 25;
@@ -26,9 +26,15 @@ const partSecondsMax = 25;
 const events = {
   /** The upload is completed at the server that has got its parts. */
   parts: (scene) => scene.uploadParts("first"),
+  /** The program sends all parts at once, so none has arrived when they are joined. */
+  partsAtOnce: (scene) => scene.uploadParts("first", partCount),
   /** A load balancer sends the completion to the other server. */
   partsEndAtHome: (scene) => scene.uploadParts("second"),
   abort: (scene) => scene.uploadParts("abort"),
+  /** A program moves an object, and copies it in parts for that. */
+  move: (scene) => scene.copyParts(),
+  /** A program begins one upload after the other, so a body waits behind the last one on its connection. */
+  files: (scene) => scene.uploadFiles(),
   deploy: (scene) => scene.deployDuringCatchUp(),
 } satisfies Record<string, (scene: Scene) => Promise<void>>;
 
@@ -64,7 +70,7 @@ class Scene {
     [this.#actor, this.#first, this.#second] = [actor, first, second];
   }
 
-  async uploadParts(end: "first" | "second" | "abort"): Promise<void> {
+  async uploadParts(end: "first" | "second" | "abort", lanes = lanesDefault): Promise<void> {
     using line = new ThinLine(bytesPerSecond);
     const name = "docs/dump.bin";
     const send = (server: Server, request: Omit<S3Request, "name">, lane = 0) =>
@@ -85,6 +91,7 @@ class Scene {
     // The parts that were sent ahead, and two that are fetched.
     this.#expect(line.bodiesMax <= lanes + 2, `${line.bodiesMax} parts share the line`);
     const body = partList(parts.map((part) => md5(part)));
+    const bytesBefore = line.bytes;
     const last = end === "abort" ? { method: "DELETE", query } : { method: "POST", query, body };
     const { status, text } = await whenDone(send(end === "second" ? this.#second : this.#first, last));
     this.#expect(status < 300 && !text.includes("<Error>"), `the upload ends with ${status} ${text}`);
@@ -96,7 +103,44 @@ class Scene {
     );
     this.#expect(left.length === 0, `${left.length} parts are left`);
     const times = line.bytes / (partCount * fileBytes);
-    this.#expect(times <= (end === "second" ? 2 : 1.9), `the line has carried the object ${times} times`);
+    // A queued part may begin between the join and its deletion.
+    this.#expect(times <= 1.05, `the line has carried the object ${times} times`);
+    const lateSeconds = (line.bytes - bytesBefore) / bytesPerSecond;
+    this.#expect(end !== "abort" || lateSeconds < 3, `deleted parts travel on for ${lateSeconds} s`);
+  }
+
+  async copyParts(): Promise<void> {
+    const parts = Array.from({ length: 3 }, (_, index) => `part ${index}`.padEnd(fileBytes));
+    await put(this.#first, { "docs/old.bin": parts.join("") });
+    using line = new ThinLine(bytesPerSecond);
+    const name = "docs/new.bin";
+    const send = (request: Omit<S3Request, "name">) =>
+      whenDone(this.#first.sendS3(this.#first.owner, { name, ...request }));
+    const begun = await send({ method: "POST", query: { uploads: "" } });
+    const query = { uploadId: /<UploadId>(\w+)/.exec(begun.text)?.[1] ?? "" };
+    for (const index of parts.keys()) {
+      const range = `bytes=${index * fileBytes}-${(index + 1) * fileBytes - 1}`;
+      const fields = { "x-amz-copy-source": "/docs/old.bin", "x-amz-copy-source-range": range };
+      await send({ method: "PUT", query: { ...query, partNumber: `${index + 1}` }, fields });
+    }
+    const { text } = await send({ method: "POST", query, body: partList(parts.map((part) => md5(part))) });
+    this.#expect(this.#second.store.look(name)?.size === parts.length * fileBytes, `the copy ends with ${text}`);
+    this.#expect(line.bytes === 0, `the line has carried ${line.bytes} bytes that the other server has`);
+  }
+
+  async uploadFiles(): Promise<void> {
+    using line = new ThinLine(bytesPerSecond);
+    const send = (lane: number) => {
+      const request = { method: "PUT", name: `docs/${lane}.bin`, body: `file ${lane}`.padEnd(fileBytes) };
+      return this.#first.sendS3(this.#first.owner, request, lane);
+    };
+    const first = send(0);
+    await passTime(1000);
+    const statuses = (await whenDone(Promise.all([first, send(1)]))).map(({ status }) => status);
+    this.#expect(statuses.join() === "200,200", `the uploads get ${statuses}`);
+    await this.#staysAlive();
+    const times = line.bytes / (2 * fileBytes);
+    this.#expect(times <= 1, `the line has carried the files ${times} times`);
   }
 
   async deployDuringCatchUp(): Promise<void> {
@@ -124,7 +168,7 @@ class Scene {
   /** Waits until the line is empty. A part that is no longer needed is no reason to catch up. */
   async #staysAlive(): Promise<void> {
     const statuses = new Set<string>();
-    for (let seconds = 0; seconds < (lanes + 2) * fileSeconds; seconds += 2) {
+    for (let seconds = 0; seconds < (lanesDefault + 2) * fileSeconds; seconds += 2) {
       const { members = [] } = await this.#second.ask(this.#second.owner, (client) => client.status()) ?? {};
       for (const { status } of members) statuses.add(status);
       await passTime(2000);

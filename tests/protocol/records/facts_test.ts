@@ -39,6 +39,8 @@ const all: Required<Facts> = {
   following: 5,
   forPreview: true,
   stagedAgainBy: ["0000000001"],
+  joins: "upload",
+  copies: { sha256: "a".repeat(64), start: 5 },
 };
 
 Deno.test("each fact is read as it was written, alone and with the others", () => {

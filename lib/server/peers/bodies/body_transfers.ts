@@ -12,8 +12,9 @@
  * servers keep their parts, and the client can go on at any of them.
  *
  * A body that a client has sent as a patch does not go round the ring. Each server fetches the pieces that it lacks
- * when the record arrives (`fetch_pieces.ts`).
+ * when the record arrives (`fetch_pieces.ts`). Neither does a body whose bytes they have (`known_bytes.ts`).
  */
+import { addAbortListener } from "node:events";
 import type { ReceivedBody } from "../../../files/backend.ts";
 import type { NewFile, Transfer } from "../../../files/file_request.ts";
 import { optional } from "../../../protocol/field.ts";
@@ -37,6 +38,7 @@ import { needAtOthers } from "./announced_need.ts";
 import { BodyConnections } from "./body_connections.ts";
 import { BodyFetches, type FetchTask, type Outcome } from "./body_fetches.ts";
 import { GrowingBody, type StoredBody } from "./growing_body.ts";
+import { KnownBytes } from "./known_bytes.ts";
 import { PartialBodies } from "./partial_bodies.ts";
 import { PieceLists } from "./piece_lists.ts";
 import { openRemoteBody } from "./remote_body.ts";
@@ -114,6 +116,7 @@ export class BodyTransfers {
   readonly #options: BodyTransfersOptions;
   readonly #connections: BodyConnections;
   readonly #partialBodies: PartialBodies;
+  readonly #known: KnownBytes;
   readonly #fetches: BodyFetches;
   readonly #arrivals = new Map<string, Arrival>();
   readonly #ended = new BoundedMap<string, true>(endedMax);
@@ -127,7 +130,9 @@ export class BodyTransfers {
     this.#options = options;
     this.#connections = new BodyConnections(options.dialler, options.refusals);
     this.#partialBodies = new PartialBodies(options.partialBodyMs);
+    this.#known = new KnownBytes(options.store);
     this.#fetches = new BodyFetches({
+      known: this.#known,
       store: options.store,
       lists: this.lists,
       connections: this.#connections,
@@ -157,7 +162,7 @@ export class BodyTransfers {
       const passed = needAtOthers(store, { size: rest, following });
       const fresh = { name: upload, size, following, forPreview: passed.forPreview, isInParts, passed };
       if (transfer) return await this.#receiveTransfer(chunks, { ...fresh, transfer });
-      const isPassedOn = !(isPart({ name }) && arePartsLagging?.());
+      const isPassedOn = !file.isKnown && !(isPart({ name }) && arePartsLagging?.());
       return { ...await this.receive(chunks, { ...fresh, visited: [], isPassedOn }), ...(isPassedOn && { upload }) };
     }
     const body = new GrowingBody(store, { size, isList });
@@ -244,10 +249,18 @@ export class BodyTransfers {
    * arrive.
    * @throws {StoreFailedError}
    */
-  async fetch(task: FetchTask, onMoving: () => void): Promise<Outcome> {
+  fetch(task: FetchTask, onMoving: () => void): Promise<Outcome> {
+    return this.#known.watch(task.record, (onPartMoving) =>
+      this.#fetch(task, () => {
+        onMoving();
+        onPartMoving();
+      }));
+  }
+
+  async #fetch(task: FetchTask, onMoving: () => void): Promise<Outcome> {
     const { store } = this.#options;
-    const { record, upload } = task;
-    if (upload !== undefined) await this.#untilArrived(upload, onMoving);
+    const { record, upload, signal } = task;
+    if (upload !== undefined) await this.#untilArrived(upload, { onMoving, signal });
     if (store.hasBody(record.sha256)) return "stored";
     if (upload === undefined || this.#ended.has(upload)) return await this.#fetches.fetch(task, onMoving);
     this.#overtaken.set(upload, true);
@@ -381,15 +394,19 @@ export class BodyTransfers {
 
   /**
    * Resolves when an upload has ended, or has not begun in time. From now on it may stall only briefly: its record has
-   * arrived, so other servers have the whole body.
+   * arrived, so other servers have the whole body. `signal` ends the upload.
    */
-  async #untilArrived(name: string, onMoving: () => void): Promise<void> {
+  async #untilArrived(
+    name: string,
+    { onMoving, signal }: { onMoving: () => void; signal: AbortSignal | undefined },
+  ): Promise<void> {
     if (!this.#arrivals.has(name) && !this.#ended.has(name)) await this.#untilBegun(name);
     const arrival = this.#arrivals.get(name);
     if (arrival === undefined) return;
     arrival.isAwaited = true;
     arrival.body.onMoving = onMoving;
     this.#limitStall(arrival);
+    using _ = signal && addAbortListener(signal, () => arrival.upload.source?.close());
     await arrival.received.catch(() => {});
   }
 
