@@ -288,7 +288,15 @@ export class Family implements Disposable {
     const server = this.#options[at];
     const actor = new Actor({ id: 0, server, person: server.owner, transcript: [] });
     const guestOf = (name: string) => this.#guestOf(name);
-    this.found.push(...await readAll(actor, { model: this.#model, isStalled: this.#has("catchUp"), guestOf }));
+    const model = this.#model;
+    const read = () => readAll(actor, { model, isStalled: this.#has("catchUp"), guestOf });
+    const found = await read();
+    // The body of a refused write may stay on the disk for a while. A lone server then stores the file when it is read.
+    const late = model.isAlone && this.#has("reserve")
+      ? [...model.files].filter(([name, { copy }]) => copy === "due" && this.#isNewest(name, server.store.look(name)))
+      : [];
+    for (const [, { text }] of late) model.noteMayHave(text);
+    this.found.push(...late.length === 0 ? found : [...found.filter(([rule]) => rule === "current"), ...await read()]);
   }
 
   /** Lets the next check read the due files of a folder in a broken catch-up. That stores them. */
