@@ -21,8 +21,8 @@ export class LoginMenu {
     // The server has seen that the login of this browser has ended.
     if (document.querySelector("[name=ring-login][content]")) logIn();
     find("log-out", HTMLButtonElement).addEventListener("click", async () => {
-      // Ignores the redirect in the answer, and reloads the page without the login.
-      await fetch(ringUrl(home, "logout"), { method: "POST", redirect: "manual" });
+      // Asks for no redirect, and reloads the page without the login.
+      await fetch(ringUrl(home, "logout"), { method: "POST", headers: { Prefer: "return=minimal" } });
       location.reload();
     });
     document.addEventListener("click", ({ target }) => {

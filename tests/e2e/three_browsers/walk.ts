@@ -80,6 +80,8 @@ Deno.test({
         await readPdf(tab, { origin, secret });
         await openDisguisedPages(tab, { origin, secret });
         await movePhoto(tab, { origin, secret, photo: late, film: machine.path("MOV_1.mp4") });
+        // Over plain HTTP, WebKit keeps even a document with `no-store` in its memory.
+        if (name !== "WebKit") await logOut(tab, { origin, secret });
         await Deno.writeTextFile(clock, "+8d");
         await openBookmark(guest, addresses.album);
         await takeFirstLesson(tab, origin);
@@ -313,6 +315,20 @@ async function readPdf(tab: Tab, login: Login): Promise<void> {
     // A public file would open on the site, with other header fields.
     assertEquals(await tab.value("location.href"), address);
   }
+}
+
+/** Opens a private document, logs out, and goes back. The address is no secure context, so no cache is cleared. */
+async function logOut(tab: Tab, login: Login): Promise<void> {
+  await putFile(login, { name: "Taxes/salary.txt", body: "SALARY", type: "text/plain" });
+  await tab.driver.go(`${login.origin}/Taxes/salary.txt`);
+  await tab.waitUntil(`document.body.innerText.includes("SALARY")`);
+  await tab.open(`${login.origin}/_ring/`);
+  await tab.click("#who summary");
+  await tab.click("#log-out");
+  await tab.waitFor("#secret");
+  await tab.value("{ window.isLeft = true; setTimeout(() => history.back()); }");
+  await tab.waitUntil(`!window.isLeft && document.readyState === "complete" && document.body.innerText !== ""`);
+  assertEquals(await tab.value(`document.body.innerText.includes("SALARY")`), false);
 }
 
 /** Opens HTML and SVG files that have the name or the type of a PDF. Their scripts must not run. */
