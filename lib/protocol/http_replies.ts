@@ -82,6 +82,9 @@ export interface Undone extends VerdictCounts {
   names: string[];
   /** How many files only get an earlier name back. They count as restored and as deleted. */
   moved?: number | undefined;
+  /** Only if no file has changed: how many empty folders have come back, and how many are removed. */
+  restoredFolders?: number | undefined;
+  deletedFolders?: number | undefined;
 }
 
 /** A file or a folder in a list. */

@@ -55,6 +55,7 @@ export const abilities = {
   expectsBackups: { since: "1.1.0", absence: "learns of a backup only when it runs", isConstant: true },
 
   undoesForKeys: { since: "1.4.0", absence: "undoes a deploy only with the ring's secret", isConstant: true },
+  changesFolders: { since: "1.4.0", absence: "leaves empty folders out of an undo", isConstant: true },
 } as const satisfies Record<string, Row>;
 
 /** The name of a row of {@linkcode abilities}. */

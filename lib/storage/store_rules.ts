@@ -13,6 +13,7 @@
 import { hash } from "node:crypto";
 import { internalNames } from "../protocol/internal_files/names.ts";
 import { factOf } from "../protocol/records/facts.ts";
+import { isInternalFile } from "../protocol/records/name.ts";
 import { assert } from "../ring/assert.ts";
 import {
   bucketCount,
@@ -25,7 +26,7 @@ import {
 import { type Stamp, stampZero } from "../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../ring/step.ts";
 import type { CompareOptions, StoreSummary } from "./store.ts";
-import { bytesOfVersion, fileNameOf, hasVersions, isStaged } from "./versions/version_rules.ts";
+import { bytesOfVersion, fileNameOf, isStaged } from "./versions/version_rules.ts";
 
 /** The state of a store that {@linkcode decideWrite} needs. */
 export interface WriteContext {
@@ -103,7 +104,7 @@ export function keptBody(record: FileRecord | undefined): string | undefined {
 export function isContent(record: Pick<FileRecord, "name" | "more">): boolean {
   const { name } = record;
   if (isStaged(name)) return factOf(record, "isContent") === true;
-  return hasVersions(name) || name.startsWith(internalNames.parts);
+  return !isInternalFile(name) || name.startsWith(internalNames.parts);
 }
 
 /** Whether a file has bytes of an unfinished upload. The claim and the result of an upload of known size have none. */
@@ -130,7 +131,7 @@ const foldersOutsideQuota = [
  * Whether a store accepts a record although its quota is reached: a staged file, the mark of a purge, or one of those.
  */
 export function isOutsideQuota({ name }: Pick<FileRecord, "name">): boolean {
-  return !hasVersions(name) && (isStaged(name) || foldersOutsideQuota.some((folder) => name.startsWith(folder)));
+  return isStaged(name) || foldersOutsideQuota.some((folder) => name.startsWith(folder));
 }
 
 /** Checks the size of a body that comes with its record. Its hash was checked when it was received. */

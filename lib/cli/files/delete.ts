@@ -119,15 +119,15 @@ export async function deleteFiles(
   }
   const others = files.filter(({ record }) => record === undefined);
   await carryOut(others.map(({ name }) => ({ type: "delete", name })), { mode: "alone" });
-  if (marked.length > 0 && deleted.size === files.length) {
-    const folders = await context.ask((client) => deleteMarked(client, marked));
-    if (files.length === 0) { for (const name of folders) context.print(`deleted ${name}`); }
-  }
+  const folders = marked.length > 0 && deleted.size === files.length
+    ? await context.ask((client) => deleteMarked(client, marked))
+    : [];
+  if (files.length === 0) { for (const name of folders) context.print(`deleted ${name}`); }
   return await printLastLines(context, {
     outcome: { exitCode: tally.exitCodeFor(tally.files.length), json: { files: tally.files, ...partial } },
     names,
     isGone: true,
-    hasChanged: deleted.size > 0,
+    hasChanged: deleted.size > 0 || (folders.length > 0 && status?.changesFolders === true),
     deleted: records.filter(({ name }) => deleted.has(name)),
     question,
   });

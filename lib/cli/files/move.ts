@@ -6,7 +6,8 @@ import { basename } from "node:path/posix";
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { internalNames } from "../../protocol/internal_files/names.ts";
+import { isMarker } from "../../protocol/internal_files/marker.ts";
+import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isFolderName, isHeadersFile, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
@@ -20,7 +21,7 @@ import { areInBucket } from "../../sync/places.ts";
 import { findRecord } from "../../sync/ring_files.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
 import { judgeArrivals, reportGains, reportVerdict } from "../../sync/send/judge.ts";
-import { listMarked, moveMarked } from "../../sync/send/marked_folders.ts";
+import { listMarked, moveMarked, planMarked } from "../../sync/send/marked_folders.ts";
 import { canChange, LeftOutError, send } from "../../sync/send/send.ts";
 import type { Move } from "../../sync/send/step.ts";
 import { sizeText } from "../../sync/words.ts";
@@ -147,27 +148,31 @@ export async function moveFiles(
   const ruled = ruledFolders([...records, ...steps]);
   const before = await askReaders(context, [from, ...ruled]);
   const verdict = await judgeArrivals(context, steps, { status, onlyGains: true });
+  const folders = marked.length > 0 && status.changesFolders && canChange(status, [{ name: from }, { name: to }])
+    ? await context.ask((client) => planMarked(client, marked, route))
+    : { steps: [], left: marked };
   const tally = new Tally(context);
   let bytes = 0;
   const options = { mode: "together", report: context, status, deploy: deployOf(status, [from, to]) } as const;
-  for await (const result of tally.attempted(send(context, steps, options))) {
+  for await (const result of tally.attempted(send(context, [...steps, ...folders.steps], options))) {
     const { step } = result;
     if (step.type !== "move") continue;
     if (result.type === "done") {
+      if (isMarker(step.name)) continue;
       tally.files.push({ name: step.name, from: step.from.name, size: step.from.size });
       bytes += step.from.size;
       context.print(`moved ${step.name} ${sizeText(step.from.size)}`);
     } else if (result.error instanceof LeftOutError) {
       // A folder moves as a whole.
       const { file, reason } = result.error;
-      throw new RingError("conflict", `Nothing was changed, because of ${quotePath(file)}: ${reason}`);
+      throw new RingError("conflict", `Nothing was changed, because of ${quotePath(placeOf(file) ?? file)}: ${reason}`);
     } else {
-      const { name } = step.from;
+      const name = placeOf(step.from.name) ?? step.from.name;
       tally.fail({ name }, result.error, `${quoteText(name)} stays where it is: `);
     }
   }
-  if (marked.length > 0 && tally.doneCount === steps.length && !areInBucket([{ name: to }], status.mounts)) {
-    await context.ask((client) => moveMarked(client, marked, route));
+  if (folders.left.length > 0 && tally.doneCount === steps.length && !areInBucket([{ name: to }], status.mounts)) {
+    await context.ask((client) => moveMarked(client, folders.left, route));
   }
   context.print(`${countText(tally.doneCount, "file")} moved, ${sizeText(bytes)}`);
   // The server names the keys of other moves. With a bucket, it sees only single copies and deletions.

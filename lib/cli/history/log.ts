@@ -115,6 +115,7 @@ export async function foldRepeats(
 /** Describes a command and its changes: `sync site/: 31 put, 2 deleted`. */
 export function describeCommand(command: LoggedCommand): string {
   const { what = "", put, deleted, names: [name = ""], moved = 0, move, adopted = 0 } = command;
+  const { madeFolders = [], removedFolders = [] } = command;
   const isOne = put + deleted === 1 && adopted === 0;
   if (isOne && what.endsWith(name)) return what;
   const changes = isOne ? [`${put === 1 ? "put" : "deleted"} ${name}`] : [
@@ -122,6 +123,8 @@ export function describeCommand(command: LoggedCommand): string {
     ...(put > moved + adopted ? [`${numberText(put - moved - adopted)} put`] : []),
     ...(deleted > moved ? [`${numberText(deleted - moved)} deleted`] : []),
     ...(adopted > 0 ? [`${numberText(adopted)} unchanged`] : []),
+    ...madeFolders.map((folder) => `made ${folder}`),
+    ...removedFolders.map((folder) => `deleted ${folder}`),
   ];
   const least = put + deleted >= logRecordsMax ? "at least " : "";
   return `${what === "" ? "" : `${what}: `}${least}${changes.join(", ")}`;

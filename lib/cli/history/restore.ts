@@ -1,9 +1,11 @@
 /** `ring undo` and `ring restore`: bring files back as they were. */
 import type { RingClient } from "../../client/client.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
-import { keepMovedFiles } from "../../files/history/past_steps.ts";
+import { keepMovedFiles, shownSteps } from "../../files/history/past_steps.ts";
 import { optional } from "../../protocol/field.ts";
+import { isMarker } from "../../protocol/internal_files/marker.ts";
 import { emptyMirrorList, type ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isCommandIdStart } from "../../protocol/records/command_id.ts";
 import { isFolderName, isHeadersFile, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
@@ -229,8 +231,8 @@ async function readPlan(
 
 /** Asks the user to confirm an undo that brings nothing back, and deletes more than half of the files. */
 async function assertSiteStays(context: CommandContext, steps: readonly PlannedStep[]): Promise<void> {
-  if (steps.some(({ to }) => to !== undefined)) return;
-  const count = steps.filter((step) => obstacleTo(step) === undefined).length;
+  if (shownSteps(steps).some(({ to }) => to !== undefined)) return;
+  const count = steps.filter((step) => obstacleTo(step) === undefined && !isMarker(step.item)).length;
   const { files } = await context.ask((client) => client.status());
   if (count * 2 <= files) return;
   confirmDeletion(`${numberText(count)} of ${countText(files, "file")} in the ring`, "undone");
@@ -408,18 +410,20 @@ export async function printSteps(
   { steps, json, moved, opensNew, skipsRefused }: PlanOutput & { readonly skipsRefused?: boolean },
 ): Promise<Outcome> {
   const counts = { restored: 0, deleted: 0 };
-  const files = steps.map((step) => {
-    const { item: name, to } = step;
+  const shown = shownSteps(steps);
+  const files = shown.map((step) => {
+    const { item, to } = step;
+    const name = placeOf(item) ?? item;
     const obstacle = obstacleTo(step);
     if (obstacle !== undefined) {
       context.print(obstacle.message);
       return { name, error: failureJson(describeFailure(obstacle)) };
     }
     counts[to === undefined ? "deleted" : "restored"]++;
-    context.print(to === undefined ? `would delete ${name}` : `would restore ${name} ${sizeText(to.size)}`);
+    context.print(to === undefined ? `would delete ${name}` : `would restore ${describeRestored(to, name)}`);
     return to === undefined ? { name, deleted: true } : { name, size: to.size, stamp: to.stamp };
   });
-  context.print(summary({ ...counts, moved, isPlan: true }));
+  context.print(summary({ ...counts, moved, shown, isPlan: true }));
   const status = await context.status();
   const verdict = await judgeArrivals(context, possibleSteps(steps), { status });
   const { refusal } = verdict;
@@ -456,16 +460,24 @@ async function suggestOtherServers(context: CommandContext): Promise<void> {
   context.warn(`A server with more room may still have that version. To ask it, add ${flags.join(", or ")}`);
 }
 
+/** The name of a file with its size, or the name of a folder. */
+function describeRestored({ size }: { readonly size: number }, name: string): string {
+  return isFolderName(name) ? name : `${name} ${sizeText(size)}`;
+}
+
 function summary(
-  { isPlan = false, ...counts }: Pick<PlanOutput, "moved"> & { restored: number; deleted: number; isPlan?: boolean },
+  { isPlan = false, shown, ...counts }:
+    & Pick<PlanOutput, "moved">
+    & { restored: number; deleted: number; shown: readonly PlannedStep[]; isPlan?: boolean },
 ): string {
+  const noun = shown.some(({ item }) => isMarker(item)) ? "folder" : "file";
   const moved = Math.min(counts.moved ?? 0, counts.restored, counts.deleted);
   const [restored, deleted] = [counts.restored - moved, counts.deleted - moved];
   const [toRestore, toDelete] = isPlan ? ["to restore", "to delete"] : ["restored", "deleted"];
   const parts = [
     ...(moved === 0 ? [] : [`${countText(moved, "file")} ${isPlan ? "to move" : "moved"} back`]),
-    ...(restored === 0 ? [] : [`${countText(restored, "file")} ${toRestore}`]),
-    ...(deleted === 0 ? [] : [`${countText(deleted, "file")} ${toDelete}`]),
+    ...(restored === 0 ? [] : [`${countText(restored, noun)} ${toRestore}`]),
+    ...(deleted === 0 ? [] : [`${countText(deleted, noun)} ${toDelete}`]),
   ];
   return parts.join(", ") || "nothing to do";
 }
@@ -502,7 +514,9 @@ export async function carryOut(
   }
   if (steps.some(({ lost }) => lost)) await suggestOtherServers(context);
   const open = possibleSteps(steps);
-  const [places, ruled] = [open.map(({ name }) => name), ruledFolders(open)];
+  const shown = shownSteps(steps);
+  const showsFolders = shown.some(({ item }) => isMarker(item));
+  const [places, ruled] = [open.map(({ name }) => name).filter((name) => !isMarker(name)), ruledFolders(open)];
   const status = options.status ?? await context.status();
   const opensNew = options.opensNew ?? status.site !== undefined;
   const question = { places, ruled, opensNew, before: await askReaders(context, [...places, ...ruled]) };
@@ -514,12 +528,14 @@ export async function carryOut(
   const results = send(context, open, { ...options, mode, report: context });
   try {
     for await (const result of tally.attempted(results)) {
-      const { step, step: { name } } = result;
+      const { step } = result;
+      const name = placeOf(step.name) ?? step.name;
+      if (isMarker(step.name) && !showsFolders) continue;
       if (result.type === "failed") {
         if (!isGone(result)) tally.fail({ name }, result.error);
       } else if (step.type === "restore") {
         const { size, sha256 } = step.version;
-        context.print(`restored ${name} ${sizeText(size)}`);
+        context.print(`restored ${describeRestored(step.version, name)}`);
         files.push({ name, size, sha256, stamp: result.answer.stamp });
         counts.restored++;
       } else {
@@ -535,7 +551,7 @@ export async function carryOut(
     tally.fail({ name: options.deploy.folder }, error);
   }
   const hasChanged = counts.restored + counts.deleted > 0;
-  if (hasChanged || steps.length === 0) context.print(summary({ ...counts, moved }));
+  if (hasChanged || steps.length === 0) context.print(summary({ ...counts, moved, shown }));
   if (!hasChanged) {
     context.warn(
       failures.some(lacksSpace)
@@ -544,7 +560,7 @@ export async function carryOut(
     );
   }
   const passwords = hasChanged && { ...reportOlderPasswords(context, verdict), ...reportGains(context, verdict) };
-  const outcome = { exitCode: tally.exitCodeFor(steps.length), json: { ...json, files, ...passwords } };
+  const outcome = { exitCode: tally.exitCodeFor(shown.length), json: { ...json, files, ...passwords } };
   const names = files.flatMap(({ name, error }) => typeof name === "string" && error === undefined ? [name] : []);
   return await printLastLines(context, { outcome, names, isGone: counts.restored === 0, hasChanged, question });
 }

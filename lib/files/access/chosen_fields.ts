@@ -39,6 +39,7 @@ const statusChoice: Choice<Omit<StatusAnswer, RequiredField>> = {
   judges: true,
   namesGains: true,
   undoesForKeys: true,
+  changesFolders: true,
   bin: true,
   hidesTotals: true,
   namesObjects: true,

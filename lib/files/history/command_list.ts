@@ -1,4 +1,6 @@
 /** Groups the writes in the log into commands. */
+import { isMarker } from "../../protocol/internal_files/marker.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
 import { commandTime } from "../../protocol/records/command_id.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf, type Move } from "../../protocol/records/facts.ts";
@@ -39,9 +41,9 @@ export class CommandList {
 
   /**
    * Counts a write, which must be older than all before. Returns `false` if its command is not listed, as the list is
-   * full.
+   * full. `hasReplaced` says that the write has given a file another content.
    */
-  add(record: FileRecord): boolean {
+  add(record: FileRecord, { hasReplaced = false } = {}): boolean {
     const { command: id = "", by, computer, login, what } = originOf(record);
     const time = stampMillis(record.stamp);
     const index = this.list.findIndex((command) => command.id === id && (id !== "" || mayHaveWritten(command, time)));
@@ -49,12 +51,7 @@ export class CommandList {
     const isListed = known !== undefined || this.list.length < this.#max;
     this.#unlisted = isListed ? 0 : this.#unlisted + 1;
     if (!isListed) return false;
-    const folder = folderWith(record.name, known === undefined ? record.name : known.folder ?? "");
-    const isPicture = !record.deleted && record.contentType.startsWith("image/");
-    const pictures = (known?.pictures ?? 0) + (isPicture ? 1 : 0);
-    const isAdopted = factOf(record, "adopted") && commandKindOf({ what }).type === "deploy";
-    const adopted = (known?.adopted ?? 0) + (isAdopted ? 1 : 0);
-    this.list[known === undefined ? this.list.length : index] = {
+    const origin = {
       id,
       from: time,
       until: known?.until ?? time,
@@ -62,11 +59,26 @@ export class CommandList {
       ...(computer === undefined ? {} : { computer }),
       ...(login === undefined ? {} : { login }),
       ...(what === undefined ? {} : { what }),
+    };
+    const at = known === undefined ? this.list.length : index;
+    if (isMarker(record.name)) {
+      this.list[at] = withFolder({ put: 0, deleted: 0, names: [], ...known, ...origin }, record);
+      return true;
+    }
+    const folder = folderWith(record.name, known?.names.length ? known.folder ?? "" : record.name);
+    const isPicture = !record.deleted && record.contentType.startsWith("image/");
+    const pictures = (known?.pictures ?? 0) + (isPicture ? 1 : 0);
+    const isAdopted = factOf(record, "adopted") && commandKindOf({ what }).type === "deploy";
+    const adopted = (known?.adopted ?? 0) + (isAdopted ? 1 : 0);
+    const replaced = (known?.replaced ?? 0) + (hasReplaced ? 1 : 0);
+    this.list[at] = {
+      ...origin,
       put: (known?.put ?? 0) + (record.deleted ? 0 : 1),
       deleted: (known?.deleted ?? 0) + (record.deleted ? 1 : 0),
       names: [record.name, ...(known?.names ?? [])].slice(0, logNamesMax),
       ...(folder === "" ? {} : { folder }),
       ...(pictures === 0 ? {} : { pictures }),
+      ...(replaced === 0 ? {} : { replaced }),
       ...(adopted === 0 ? {} : { adopted }),
       ...this.#countMove(record, known ?? { id }),
     };
@@ -99,6 +111,17 @@ export class CommandList {
 export function mayHaveWritten({ id, from }: Pick<LoggedCommand, "id" | "from">, time: number): boolean {
   if (id === "") return time >= from - unnamedPauseMs;
   return time >= from - commandPauseMs || time >= commandTime(id) - clockSkewMs;
+}
+
+/** Adds the folder of a marker to a command that has changed no file. An outer folder stands for those in it. */
+function withFolder(command: LoggedCommand, marker: FileRecord): LoggedCommand {
+  const [folder = "", field] = [placeOf(marker.name), marker.deleted ? "removedFolders" : "madeFolders"] as const;
+  const others = command[field] ?? [];
+  if (command.names.length > 0 || others.some((other) => folder.startsWith(other))) return command;
+  return {
+    ...command,
+    [field]: [folder, ...others.filter((other) => !other.startsWith(folder))].slice(0, logNamesMax),
+  };
 }
 
 /** The innermost folder that has a file, and another file or folder. */

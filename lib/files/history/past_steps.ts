@@ -1,10 +1,11 @@
 /** Decides for one file which step an undo or a restore needs. `history.ts` collects these steps into a plan. */
 import { optional } from "../../protocol/field.ts";
+import { isMarker, markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { commandTime } from "../../protocol/records/command_id.ts";
 import { undoneBy } from "../../protocol/records/command_kind.ts";
 import { factOf, type Facts, factsBytesMax, withFacts } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
-import { foldersOf, isLongerThan } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, isLongerThan } from "../../protocol/records/name.ts";
 import { factsWithoutOrigin, originOf } from "../../protocol/records/origin.ts";
 import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -190,13 +191,22 @@ export function hasReplaced(store: KeptVersions, record: FileRecord, version: Fi
 
 /**
  * Keeps the files that an undo or a restore would delete, if other files cannot come back under names that were freed
- * since. These may have been moved, and the new names then have the only copies.
+ * since. These may have been moved, and the new names then have the only copies. A folder stays with its files.
  */
 export function keepMovedFiles(steps: readonly PlannedStep[]): readonly PlannedStep[] {
   const isAnyLost = steps.some(({ lost, replaces }) => lost && replaces === "");
   const blocked = new Set(steps.flatMap(({ to, changed, sha256 }) => (to || changed) && sha256 ? [sha256] : []));
-  return steps.map((step) => {
-    const deletes = !step.to && !step.lost && !step.changed;
+  const kept = steps.map((step): PlannedStep => {
+    const deletes = !step.to && !step.lost && !step.changed && !isMarker(step.item);
     return deletes && (isAnyLost || blocked.has(step.sha256 ?? "")) ? { ...step, lost: true, moved: true } : step;
   });
+  const staying = kept.filter(({ lost, changed, replaces }) => (lost || changed) && replaces !== "");
+  const markers = new Set(staying.flatMap(({ item }) => foldersAbove(item).map(markerNameOf)));
+  return kept.filter(({ item, to }) => to !== undefined || !markers.has(item));
+}
+
+/** The steps of a plan that users see: those of its files. Only a plan without files shows its folders. */
+export function shownSteps(steps: readonly PlannedStep[]): readonly PlannedStep[] {
+  const files = steps.filter(({ item }) => !isMarker(item));
+  return files.length > 0 ? files : steps;
 }

@@ -76,7 +76,7 @@ export class SiteDeploys {
   async #hasChanged(later: DatedCommand, { id, folder }: SiteDeploy): Promise<boolean> {
     const other = restoredFolderOf(later)?.normalize() ?? await this.#findFolder(later);
     if (other === undefined || !(folder.startsWith(other) || other.startsWith(folder))) return false;
-    for await (const writes of this.#log.writesOf(later)) {
+    for await (const writes of this.#log.fileWritesOf(later)) {
       for (const write of writes.filter(({ name }) => name.normalize().startsWith(folder))) {
         const records = this.#source.history.versions(write.name);
         if (other.length > folder.length && !records.some((record) => originOf(record).command === id)) continue;
@@ -96,7 +96,7 @@ export class SiteDeploys {
     }
     if (kind.type !== "deploy") return undefined;
     let deletion: FileRecord | undefined;
-    for await (const writes of this.#log.writesOf(command)) {
+    for await (const writes of this.#log.fileWritesOf(command)) {
       for (const write of writes) {
         const depth = deployDepthOf(write) ?? deployDepthIn(command);
         if (depth !== undefined) return folderAt(write.name, depth);

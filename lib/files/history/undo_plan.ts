@@ -1,10 +1,10 @@
 /** The plan of an undo: finds the command that the user means, and the step that takes back each of its writes. */
 import { optional } from "../../protocol/field.ts";
-import { isMade } from "../../protocol/internal_files/marker.ts";
-import { internalNames } from "../../protocol/internal_files/names.ts";
+import { isMarker, setsPermission } from "../../protocol/internal_files/marker.ts";
+import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { commandTime } from "../../protocol/records/command_id.ts";
 import { commandKindOf, isTyped, undoneBy } from "../../protocol/records/command_kind.ts";
-import { indexName, namesText } from "../../protocol/records/name.ts";
+import { indexName, namesText, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText, originOf } from "../../protocol/records/origin.ts";
 import type { HistoryRequest, PlanAnswer, PlannedStep } from "../../protocol/requests.ts";
 import { type FileRecord, newerOf, pageRecordsMax, purgedFolder } from "../../ring/file_record.ts";
@@ -18,6 +18,7 @@ import { assertMayUndo } from "../access/key_undo.ts";
 import { isPurgedSince } from "../version_requests.ts";
 import { CommandList } from "./command_list.ts";
 import { type CommandLog, type DatedCommand, type FoundCommand, searchMs } from "./command_log.ts";
+import { undoFolderStep } from "./folder_steps.ts";
 import type { HistorySource, HistoryStore } from "./history.ts";
 import { type Client, isSameClient, lastCommandFileOf, lastCommandText } from "./last_commands.ts";
 import { haveSameContent, undoStep } from "./past_steps.ts";
@@ -47,6 +48,8 @@ interface PageOptions extends Pick<Undoer, "key"> {
   /** Whether the plan has only steps that are `lost`. */
   readonly lost?: boolean | undefined;
   readonly isFirst?: boolean;
+  /** Whether the user has given the ID of the command. */
+  readonly isNamed?: boolean;
 }
 
 /** Plans the undos of one store. */
@@ -77,12 +80,13 @@ export class UndoPlanner {
     const found = await this.#log.findByStart(undo);
     const [only, second] = found;
     if (only === undefined) return refused(404, `There is no command ${undo}`);
-    if (second === undefined) return await this.#planOf(only, { lost, key });
+    if (second === undefined) return await this.#planOf(only, { lost, key, isNamed: true });
     const ids = found.slice(0, 5).map(({ id }) => id).join(", ");
     return refused(409, `Several commands begin with ${undo}: ${ids}`);
   }
 
-  async #planOf(command: FoundCommand, { lost = false, key, isFirst = true }: PageOptions = {}): Promise<PlanAnswer> {
+  async #planOf(command: FoundCommand, options: PageOptions = {}): Promise<PlanAnswer> {
+    const { lost = false, key, isFirst = true, isNamed = false } = options;
     const plan = new PlanPage();
     const { id } = command;
     await this.#source.history.whenReady();
@@ -106,28 +110,43 @@ export class UndoPlanner {
       return later ? refused(409, laterDeployText(deploy, { later, key })) : this.#keepWhole(page, { deploy, key });
     };
     let count = 0;
+    /** A folder that the command has made, and that stays. */
+    let filled: string | undefined;
     const moment = lost ? undefined : findSiteMoment(this.#source.files);
     for await (const records of this.#log.writesOf(command)) {
       const past = this.#pastOf(records);
       for (const record of records) {
-        const { name, stamp } = record;
-        if (key !== undefined) assertMayUndo(key, record);
+        const { stamp } = record;
+        const name = placeOf(record.name) ?? record.name;
+        if (key !== undefined) assertMayUndo(key, { ...record, name });
+        // No folder is ever lost, and a key brings back only files.
+        if (isMarker(record.name) && (lost || key !== undefined)) continue;
         if (!lost && writes.list.length === 0) {
           deploy = await this.#deploys.find({ ...command, ...originOf(record), stamp });
         }
         const crossing = moment && stamp <= moment.stamp &&
-          crossingError(moment, { name, records: past.get(name) ?? [] });
+          crossingError(moment, { name, records: past.get(record.name) ?? [] });
         if (crossing) return refused(409, crossing);
         writes.add(record);
-        const step = this.#source.read((store) => undoStep(store, record, { command: id, past }));
-        if (step !== undefined && (!lost || step.lost)) plan.add(step, past.get(record.name));
+        const step = await this.#stepFor(record, { command: id, past });
+        if (step === "filled") filled = name;
+        else if (step !== undefined && (!lost || step.lost)) plan.add(step, past.get(record.name));
         // Most files are not lost, but the client has to receive something regularly.
         if (plan.isFull || (lost && ++count === plannedMax)) {
           return await answer(formatLogCursor(record));
         }
       }
     }
-    return await answer();
+    const page = await answer();
+    if (filled === undefined || !isNamed || page.steps.length > 0 || page.undone?.names.length !== 0) return page;
+    return refused(409, `The folder ${quoteText(filled)} stays, as it is not empty`);
+  }
+
+  /** The step that undoes one write of a command. */
+  async #stepFor(record: FileRecord, options: Parameters<typeof undoStep>[2]): ReturnType<typeof undoFolderStep> {
+    return isMarker(record.name)
+      ? await undoFolderStep(this.#source, record)
+      : this.#source.read((store) => undoStep(store, record, options));
   }
 
   /** Refuses a plan that would revert only a part of a deploy, unless the user has changed or purged the rest. */
@@ -156,7 +175,8 @@ export class UndoPlanner {
     let lastSave: DatedCommand | undefined;
     const marked = await this.#findLastMarking(client);
     for await (const command of this.#lastOf(client)) {
-      if (stop !== undefined && command.stamp < (fixed?.stamp ?? "")) return stop;
+      // Such a command may make a folder, too.
+      if (fixed && stop && (command.stamp < fixed.stamp || command.id === originOf(fixed).command)) return stop;
       if (isMirrorCommand(command)) {
         lastSave ??= command;
         continue;
@@ -166,7 +186,7 @@ export class UndoPlanner {
       const plan = await this.#planOf(command);
       const changesContent = !isMarkingLater &&
         plan.steps.some(({ item, to, lost, changed }) =>
-          !lost && !changed && !haveSameContent(to, this.#source.history.versions(item)[0])
+          !lost && !changed && !isMarker(item) && !haveSameContent(to, this.#source.history.versions(item)[0])
         );
       // To undo an older command instead could delete a whole site.
       const how = changesContent ? undefined : howToTakeBack(what);
@@ -210,7 +230,7 @@ export class UndoPlanner {
     return {};
   }
 
-  /** A client's last `ring private` or `ring public` of a folder. The log lacks it, as markers have no versions. */
+  /** A client's last `ring private` or `ring public` of a folder. The log lacks it (`isLogged`). */
   async #findLastMarking(client: Client): Promise<Pick<DatedCommand, "what" | "time"> | undefined> {
     let last: FileRecord | undefined;
     const turns = new Turns();
@@ -220,7 +240,8 @@ export class UndoPlanner {
       for (const marker of markers) {
         const origin = originOf(marker);
         const { type } = commandKindOf(origin);
-        const isMarking = type === "public" || (type === "private" && !isMade(marker));
+        // A public mirror of 1.3.0 claims its folder in a command with the same text.
+        const isMarking = type === "public" || (type === "private" && setsPermission(marker));
         if (isMarking && isSameClient(origin, client)) last = newerOf(last, marker);
       }
       after = markers.at(-1)?.name;
@@ -252,8 +273,8 @@ export class UndoPlanner {
       const past = this.#pastOf(records);
       for (const record of records) {
         if (past.get(record.name)?.[0]?.stamp !== record.stamp) continue;
-        const step = this.#source.read((store) => undoStep(store, record, { command: command.id, past }));
-        if (step !== undefined && !step.lost) return true;
+        const step = await this.#stepFor(record, { command: command.id, past });
+        if (typeof step === "object" && !step.lost) return true;
       }
     }
     return false;

@@ -7,7 +7,7 @@
  */
 import { factOf } from "../../protocol/records/facts.ts";
 import { isRuleName } from "../../protocol/records/guest_files.ts";
-import { folderAbove, foldersAbove, isFolderName } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, isFolderName, isInternalFile } from "../../protocol/records/name.ts";
 import { isOneCommand } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
@@ -18,7 +18,6 @@ import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { compareName } from "../../storage/store_rules.ts";
 import { type NamedFile, splitIntoFiles } from "../../storage/versions/named_files.ts";
-import { hasVersions } from "../../storage/versions/version_rules.ts";
 import { nameForms, searchedForms } from "../file_request.ts";
 import { endOf } from "../folder.ts";
 import type { History, HistoryStore } from "../history/history.ts";
@@ -92,10 +91,10 @@ export class Trash {
     const names: string[] = [];
     for (const form of searchedForms(prefix).toSorted(compareName)) {
       const versions = this.#read((store) => store.versions({ prefix: form, after, limit: pageRecordsMax }));
-      names.push(...new Set(versions.map(({ name }) => name).filter(hasVersions)));
+      names.push(...new Set(versions.map(({ name }) => name).filter((name) => !isInternalFile(name))));
       const last = versions.length < pageRecordsMax ? undefined : versions.at(-1)?.name;
-      // Staged files are stored as versions, too.
-      if (last !== undefined) return { names, next: hasVersions(last) ? last : endOf(internalFolder) };
+      // Staged files and markers are among the versions, too.
+      if (last !== undefined) return { names, next: isInternalFile(last) ? endOf(internalFolder) : last };
     }
     return { names };
   }
@@ -190,7 +189,7 @@ export class Trash {
     const query = { prefix: folder, limit: 1, tombstones: false };
     return this.#read((store) =>
       ["", endOf(internalFolder)].some((after) =>
-        store.scan({ ...query, after }).some((file) => hasVersions(file.name))
+        store.scan({ ...query, after }).some((file) => !isInternalFile(file.name))
       )
     );
   }

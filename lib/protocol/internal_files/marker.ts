@@ -3,13 +3,29 @@
  * permission. All names of folders here have a slash at the end.
  */
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
-import { type Acl, factOf, withFacts } from "../records/facts.ts";
+import { commandKindOf } from "../records/command_kind.ts";
+import { type Acl, factOf, factsOf, withFacts } from "../records/facts.ts";
 import type { ListedFile } from "../requests.ts";
 import { internalNames } from "./names.ts";
 
 /** The name of the marker of a folder. */
 export function markerNameOf(folder: string): string {
   return internalNames.markers + folder.slice(0, -1);
+}
+
+/** Whether a name is that of a marker. */
+export function isMarker(name: string): boolean {
+  return name.startsWith(internalNames.markers);
+}
+
+/**
+ * Whether a client has asked for the permission in a marker, as `ring private` and `ring public` do. The ring also
+ * passes permissions on, and so do a move and an undo.
+ */
+export function setsPermission(marker: Pick<FileRecord, "deleted" | "more">): boolean {
+  if (marker.deleted || factOf(marker, "acl") === undefined) return false;
+  const { aclFrom, was, what } = factsOf(marker);
+  return aclFrom === undefined && was === undefined && !["move", "undo"].includes(commandKindOf({ what }).type);
 }
 
 /** The line of a change that asks to make a folder private, or public. */

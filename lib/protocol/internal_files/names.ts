@@ -2,7 +2,7 @@
  * The internal files: the table of all kinds. A feature that stores something in the ring adds a row.
  *
  * Every server needs these files, but they are not part of a site. HTTP does not serve them, lists leave them out, and
- * so does a backup. The ring keeps no older versions of them (`hasVersions` in
+ * so does a backup. Only markers have older versions (`hasVersions` in
  * `lib/storage/versions/version_rules.ts`). `lib/files/internal_files.ts` reads and changes them.
  *
  * Put a new kind below `_ring/notices/`: servers and clients of all releases accept that folder, and hide it.

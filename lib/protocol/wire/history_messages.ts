@@ -134,15 +134,23 @@ const readLogged = objectOf({
   folder: textUpTo(nameBytesMax),
   /** How many of the files that it has put are images; absent if there are none. */
   pictures: readCount,
+  /** Only in the log: how many of the files that it has put have replaced one, without moves; absent if none. */
+  replaced: readCount,
   /** How many unchanged files a deploy has marked as its own; absent if none. Each also counts as put. */
   adopted: readCount,
   /** How many files it has moved; absent if none. Each also counts as put and as deleted. */
   moved: readCount,
   /** Its last move: the names of a file, or the folders of several `files`. The top of the ring is empty. */
   move: objectOf({ from: textUpTo(nameBytesMax), to: textUpTo(nameBytesMax), files: readCount }),
+  /** Only if it has changed no file: the first empty folders that it has made and removed, with slashes at their ends. */
+  madeFolders: listOf(textUpTo(nameBytesMax), logNamesMax),
+  removedFolders: listOf(textUpTo(nameBytesMax), logNamesMax),
 });
 
-/** One step of a plan: a conditional write. `replaces` is the stamp of the current file; empty if there is none. */
+/**
+ * One step of a plan: a conditional write of a file, or of the marker of a folder. `replaces` is the stamp of the
+ * current file; empty if there is none.
+ */
 export type PlannedStep = ReturnType<typeof readStep>;
 const readStep = objectOf({ item: readName, replaces: emptyOr(readStamp) }, {
   /** The version to store again; absent if the step deletes the file. */

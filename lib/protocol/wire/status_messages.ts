@@ -157,6 +157,8 @@ const statusOptions = {
   namesGains: readTrue,
   /** A key may undo its own deploy. */
   undoesForKeys: readTrue,
+  /** The list of a CHANGE may put and delete the markers of folders. */
+  changesFolders: readTrue,
   /** The server knows DELETED and EMPTY, and the marks that EMPTY writes. */
   bin: readTrue,
   /** `files` and `bytes` are 0, because they would include files that the client may not read. */

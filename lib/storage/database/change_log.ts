@@ -9,7 +9,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import { stampLast } from "../../ring/stamp.ts";
 import type { HistoryOptions, LogPage } from "../store.ts";
 import type { ExpiryClock } from "../versions/expiry_clock.ts";
-import { formatLogCursor, hasVersions, type LogSize } from "../versions/version_rules.ts";
+import { formatLogCursor, isLogged, type LogSize } from "../versions/version_rules.ts";
 import { type LogEntry, LogTable } from "./log_table.ts";
 import type { VersionRows } from "./version_rows.ts";
 
@@ -35,12 +35,12 @@ export class ChangeLog {
 
   /** Adds a stored record to the log of changes. */
   add(record: FileRecord): void {
-    if (this.#options.isKept && hasVersions(record.name)) this.table.add(record);
+    if (this.#options.isKept && isLogged(record)) this.table.add(record);
   }
 
   /** Removes a record from the log that ends without becoming a version. */
   remove(record: FileRecord): void {
-    if (this.#options.isKept && hasVersions(record.name)) this.table.remove(record);
+    if (this.#options.isKept && isLogged(record)) this.table.remove(record);
   }
 
   /** Removes up to `limit` entries of the log that are too old, or have no space. Returns whether there may be more. */

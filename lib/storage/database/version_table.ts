@@ -7,6 +7,7 @@
  */
 import type { DatabaseSync } from "node:sqlite";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
+import { isInternalFile } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { BodyFiles } from "../deltas/body_files.ts";
 import { StagingNeeds } from "../space/staging_needs.ts";
@@ -292,7 +293,7 @@ export class VersionTable implements KeptVersions {
 
   /** Notes that a late write, or a version of another server, is not kept, as the disk is full. */
   noteUnkept(version: EndedVersion, changes: Changes): void {
-    if (!this.areKept || !hasVersions(version.record.name) || this.purges.isPurged(version.record)) return;
+    if (!this.areKept || isInternalFile(version.record.name) || this.purges.isPurged(version.record)) return;
     this.#noteMissing(version, { reason: "room", changes });
     changes.removals.push({ record: version.record, reason: "room" });
   }

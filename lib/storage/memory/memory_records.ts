@@ -24,6 +24,7 @@ import {
   endedIn,
   formatLogCursor,
   hasVersions,
+  isLogged,
   isStaged,
   purgedBefore,
   purgedBy,
@@ -207,9 +208,10 @@ export class MemoryRecords {
   }
 
   /** The lists of cursors that have a record. */
-  #listsOf({ name, deleted, more }: FileRecord): readonly SortedNames[] {
+  #listsOf(record: FileRecord): readonly SortedNames[] {
+    const { deleted, more } = record;
     const isDroppable = deleted === true && more?.includes(privateFact) !== true;
-    return [hasVersions(name) && this.#log, isDroppable && this.#tombstones].filter((list) => list !== false);
+    return [isLogged(record) && this.#log, isDroppable && this.#tombstones].filter((list) => list !== false);
   }
 
   /** Drops up to `limit` tombstones whose stamps are not above `upTo`, the oldest first, and returns them. */

@@ -17,6 +17,7 @@ import {
   formatEndCursor,
   formatLogCursor,
   hasVersions,
+  isLogged,
   isStaged,
   keepMsDefault,
   readEndCursor,
@@ -149,7 +150,7 @@ export class MemoryVersions {
     if (others[older]?.record.stamp === stamp) return false;
     const version = { record, ended, id: ++this.#count };
     this.#versions.add(version);
-    this.log.add(formatLogCursor(record));
+    if (isLogged(record)) this.log.add(formatLogCursor(record));
     if (others.length === 0) {
       this.#byName.set(name, others);
       this.#names.add(name);

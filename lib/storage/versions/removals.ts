@@ -1,9 +1,9 @@
 /** The reasons for which a store gives up the content of an older version. Each removal names one, and is counted. */
+import { isInternalFile } from "../../protocol/records/name.ts";
 import type { DroppedFiles } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { withDropped } from "./dropped_files.ts";
 import type { Droppable } from "./version_choice.ts";
-import { isStaged } from "./version_rules.ts";
 
 /**
  * - `time`: it ended longer ago than versions are kept.
@@ -41,9 +41,9 @@ export class Removals {
     this.#date = date;
   }
 
-  /** Leaves out tombstones and staged files: no user could bring them back. */
+  /** Leaves out tombstones, staged files and markers: they have no content that a user could bring back. */
   note({ record: { name, size, deleted }, reason }: Removal): void {
-    if (deleted || isStaged(name)) return;
+    if (deleted || isInternalFile(name)) return;
     const { versions, bytes } = this.countOf(reason);
     this.#counts.set(reason, { versions: versions + 1, bytes: bytes + size, lastAt: this.#date() });
   }

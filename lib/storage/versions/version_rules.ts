@@ -13,6 +13,7 @@
  *
  * A wrong clock does not make versions older: see `expiry_clock.ts`.
  */
+import { isMarker, setsPermission } from "../../protocol/internal_files/marker.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { type FileRecord, internalFolder, purgedFolder, stagingFolder } from "../../ring/file_record.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
@@ -198,9 +199,17 @@ export function isStaged(name: string): boolean {
   return name.startsWith(stagingFolder);
 }
 
-/** Whether files of this name have versions. */
+/** Whether files of this name have versions. Of the internal files, only the markers of folders do. */
 export function hasVersions(name: string): boolean {
-  return !name.startsWith(internalFolder);
+  return !name.startsWith(internalFolder) || isMarker(name);
+}
+
+/**
+ * Whether a write gets an entry in the log of changes. The permission of a folder gets none, so that no undo reverts
+ * it, not even one of an older release after a downgrade.
+ */
+export function isLogged(record: FileRecord): boolean {
+  return isMarker(record.name) ? !setsPermission(record) : hasVersions(record.name);
 }
 
 /**

@@ -8,9 +8,11 @@ import { RingError } from "../../client/ring_error.ts";
 import { markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
+import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { areInBucket } from "../places.ts";
 import { findPrivateAbove } from "../public_places.ts";
+import { deletionOf, type Step } from "./step.ts";
 
 /** A folder, and its marker. */
 export interface MarkedFolder {
@@ -46,20 +48,47 @@ export async function deleteMarked(client: RingClient, folders: readonly MarkedF
   return deleted;
 }
 
-/** Moves marked folders after their files. They stay if their names would become public. */
-export async function moveMarked(
+/** The old and the new name of the folder that moves. */
+interface Route {
+  readonly from: string;
+  readonly to: string;
+}
+
+/**
+ * The steps that move marked folders in one change with their files, so that their links follow. The folders whose
+ * names would become public are `left` for {@linkcode moveMarked}: the change may make their destination private.
+ */
+export async function planMarked(
   client: RingClient,
   folders: readonly MarkedFolder[],
-  { from, to }: { readonly from: string; readonly to: string },
-): Promise<void> {
+  route: Route,
+): Promise<{ readonly steps: readonly Step[]; readonly left: readonly MarkedFolder[] }> {
+  const [steps, left]: [Step[], MarkedFolder[]] = [[], []];
+  const more = removalFacts(route.from);
   for (const folder of folders) {
-    const name = to + folder.name.slice(from.normalize().length);
-    const isShown = await findPrivateAbove(client, folder.name) !== undefined &&
-      await findPrivateAbove(client, name) === undefined;
-    if (!isShown && await claimFolder(client, name)) {
-      await deleteMarked(client, [folder]);
-    }
+    const name = await findNewName(client, folder, route);
+    // A key's own folder is listed with such a marker if it has none.
+    if (name === undefined || factOf(folder.marker, "claimed") === false) left.push(folder);
+    else if (await hasMarker(client, name)) steps.push({ ...deletionOf(folder.marker), more });
+    else steps.push({ type: "move", name: markerNameOf(name), from: folder.marker, more });
   }
+  return { steps, left };
+}
+
+/** Moves marked folders one by one, after their files. They stay if their names would become public. */
+export async function moveMarked(client: RingClient, folders: readonly MarkedFolder[], route: Route): Promise<void> {
+  for (const folder of folders) {
+    const name = await findNewName(client, folder, route);
+    if (name !== undefined && await claimFolder(client, name)) await deleteMarked(client, [folder]);
+  }
+}
+
+/** The name of a folder after a move; `undefined` if it is private, and would become public. */
+async function findNewName(client: RingClient, folder: MarkedFolder, { from, to }: Route): Promise<string | undefined> {
+  const name = to + folder.name.slice(from.normalize().length);
+  const isShown = await findPrivateAbove(client, folder.name) !== undefined &&
+    await findPrivateAbove(client, name) === undefined;
+  return isShown ? undefined : name;
 }
 
 /** Marks a folder, so that deploys delete only their own files in it. Returns `false` if the ring refuses that. */

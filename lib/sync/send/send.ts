@@ -13,6 +13,7 @@ import { UploadLimit, uploadsMax } from "../../client/upload_limit.ts";
 import { listedFilesMax, type PreviewFacts } from "../../protocol/change_list.ts";
 import { orderChanges } from "../../protocol/change_order.ts";
 import { optional } from "../../protocol/field.ts";
+import { isMarker } from "../../protocol/internal_files/marker.ts";
 import { quotePath, quoteText } from "../../protocol/records/name.ts";
 import type { Deploy, FileAnswer, ListedFile, StatusAnswer } from "../../protocol/requests.ts";
 import { SharedTexts } from "../../protocol/wire/shared_texts.ts";
@@ -362,9 +363,20 @@ class Sender {
         else yield { type: "failed", step, error: new LeftOutError(name, reason) };
       }
       // The server does not always say which file it has refused.
-      if (left.length === rest.length) return yield* this.#oneByOne(rest);
+      if (left.length === rest.length) return yield* this.#foldersLast(rest);
       rest = left;
     }
+  }
+
+  /** Changes each file by itself. The folders of a move or an undo follow only if all their files have changed. */
+  async *#foldersLast(steps: readonly Step[]): AsyncGenerator<Result, void, void> {
+    const isFolder = ({ name, type }: Step) => isMarker(name) && type !== "copy";
+    let isDone = true;
+    for await (const result of this.#oneByOne(steps.filter((step) => !isFolder(step)))) {
+      isDone &&= result.type === "done";
+      yield result;
+    }
+    if (isDone) yield* this.#oneByOne(steps.filter(isFolder));
   }
 
   /** Changes each file by itself. If the ring fails, leaves the later turns, so that a site stays consistent. */

@@ -163,8 +163,8 @@ export class FolderCopy {
     const moved: FileChange[] = [];
     for await (const record of parts) {
       const name = nameOfCopy(record.name, copying);
-      const isCopied = (!isInternalFile(name) || kindOf(name)?.isCopied) && name !== internalNames.markers + to;
-      if (isCopied) add(name, contentOf(record, name));
+      const isCopied = !isInternalFile(name) || kindOf(name)?.isCopied;
+      if (isCopied && name !== internalNames.markers + to) add(name, contentOf(record, name));
       if (isMove) moved.push({ ...deletionOf(record, from), ...(isCopied && { moved: true }) });
     }
     for (const change of moved) files.push(change);

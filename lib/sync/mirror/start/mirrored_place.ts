@@ -136,7 +136,7 @@ export async function preparePlace(
   await confirm?.(place);
   // In the site's folder, only this marker tells a deploy where the folder of a mirror begins.
   const needsMarker = isNew || (before === undefined && isInSite(prefix, status));
-  await context.another(`private ${prefix}`).ask(async (client) => {
+  await context.another(isPrivate ? `private ${prefix}` : `mirror ${folder}`).ask(async (client) => {
     if (isPrivate) {
       assertHasSecret(client);
       assertKeepsPrivate(status);
