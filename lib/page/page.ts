@@ -485,8 +485,6 @@ async function deleteChosen(chosen: readonly string[], onProgress: OnProgress): 
   const { part, rest } = readRoute();
   if (part === "files" && done.gone.includes(rest)) location.replace(fileRoute(files.folder));
   showDone(done);
-  // Reloads the history now: an empty list needs it to show the time of the deletion, and Undo.
-  history?.load();
 }
 
 async function makeFolder(): Promise<void> {
@@ -497,6 +495,7 @@ async function makeFolder(): Promise<void> {
     const made = await (await loadParts())?.makeFolder(folder, contextNow());
     if (made === undefined) return;
     if ("error" in made) return toast.show(`No folder was made: ${made.error}`);
+    history?.load();
     // The user may have gone elsewhere meanwhile.
     if (readRoute().part === "files" && files.folder === parent) location.hash = fileRoute(folder);
     if (made.note !== "") toast.show(made.note);
@@ -506,14 +505,14 @@ async function makeFolder(): Promise<void> {
 /** @param name of the open file or folder */
 async function rename(name: string): Promise<void> {
   const context = contextNow();
-  const to = await askNewName(name, ring.status);
-  if (to === undefined) return;
+  const wanted = await askNewName(name, ring.status);
+  if (wanted === undefined) return;
   await actions.run({ text: `Renaming ${lastPart(name)}`, subjects: [name] }, async () => {
-    const renamed = await (await loadParts())?.rename({ from: name, to }, context);
+    const renamed = await (await loadParts())?.rename({ from: name, to: wanted }, context);
     if (renamed === undefined) return;
     if ("error" in renamed) return toast.show(`Not renamed: ${renamed.error}`);
+    const { command, to, note } = renamed;
     followRename({ from: name, to });
-    const { command, note } = renamed;
     const onUndo = () => followRename({ from: to, to: name });
     const verb = parentOf(to) === parentOf(name) ? "Renamed" : "Moved";
     showDone({ text: `${verb} to ${to}${note && `. ${note}`}`, command, names: [name, to], onUndo });
@@ -561,4 +560,6 @@ function showDone(done: Done): void {
   // Updates the numbers of files in folders at once. The events of the servers only contain single files.
   files.load();
   loadLinks();
+  // Without a delay, as the first Undo in the history has to be that of this action.
+  history?.load();
 }

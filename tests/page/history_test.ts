@@ -45,6 +45,28 @@ Deno.test("describeCommands() says what was put and deleted, and where", () => {
   ]);
 });
 
+Deno.test("describeCommands() tells edits from new files, and names empty folders", () => {
+  const commands = [
+    { put: 1, replaced: 1, names: ["a.txt"] },
+    { put: 3, replaced: 2, folder: "docs/" },
+    { madeFolders: ["a/"] },
+    { removedFolders: ["a/", "b/"] },
+    { madeFolders: ["b/"], removedFolders: ["a/"], what: "rename a/ to b/" },
+  ].map((change, index) => command(index, change));
+  const deeds = describeCommands(commands, true);
+  assertEquals(deeds.map(({ text }) => text), [
+    "changed a.txt",
+    "added 1 file and changed 2 files in docs/",
+    "made the folder a/",
+    "deleted the folders a/, b/",
+    "moved the folder a/ to b/",
+  ]);
+  assertEquals([deeds, deeds.slice(2)].flatMap(sittingsOf).map((sitting) => sumUp(sitting).text), [
+    "added 1 file and changed 3 files",
+    "made the folder a/",
+  ]);
+});
+
 Deno.test("describeCommands() calls a move a move, also with spaces in its names", () => {
   const texts = ["rename trip/ to Our trip/", "move trip/ Our trip/", "move trip Our trip", "move …"].map((what) =>
     describeCommands([command(0, { put: 2, deleted: 2, names: ["Our trip/a"], what })], true)[0]?.text

@@ -21,7 +21,10 @@ import { nameAll } from "../../status/state.ts";
 import type { Ring } from "../servers/ring.ts";
 
 /** Sentences for the answer to the user, or why nothing may be written. `undefined` if the user has cancelled. */
-export type Prepared = { note: string; isPublic?: boolean } | { error: string; status?: number } | undefined;
+export type Prepared =
+  | { note: string; isPublic?: boolean; isAgreed?: boolean }
+  | { error: string; status?: number }
+  | undefined;
 
 /** A file or a folder, and its new name. */
 export type Move = { from: string; to: string };
@@ -125,12 +128,14 @@ export async function prepareUpload(
 /**
  * Prepares moves or copies into one folder.
  *
- * @param options `files` is the list that shows them. `along` are the files that follow a photo
+ * @param options `files` is the list that shows them. `along` are the files that follow a photo. `isAgreed` if the user
+ *   has already agreed to publish them
  */
 export async function prepareMoves(
   moves: readonly Move[],
-  { verb, files, along, ...options }: Options & {
+  { verb, files, along, isAgreed, ...options }: Options & {
     verb: string;
+    isAgreed?: boolean | undefined;
     along: readonly string[];
     files: ChosenIn;
   },
@@ -145,11 +150,12 @@ export async function prepareMoves(
     const text = "This publishes private files: everybody who knows their addresses can then read them." +
       (along.length === 0 ? "" : ` That includes ${listNames(along)}, which may say where a photo was taken.`);
     const folders = new Set(moves.map(({ to }) => isTop(to) ? to : parentOf(to)));
-    const asks = opens ? { text, confirm: `${verb} and publish` } : undefined;
+    const asks = opens && !isAgreed ? { text, confirm: `${verb} and publish` } : undefined;
     const prepared = await prepareFolders(folders, { ...options, asks });
     const isPublic = prepared !== undefined && "note" in prepared && prepared.isPublic;
     // Closed files that this does not open take their `_headers` along.
-    return isPublic ? { note: opens || !sources.some(isPrivate) ? "The files are public there." : "" } : prepared;
+    const note = opens || !sources.some(isPrivate) ? "The files are public there." : "";
+    return isPublic ? { note, isAgreed: opens } : prepared;
   }
   const hasPrivate = sources.some(isPrivate) || await hasPrivateFolder(sources);
   const isSite = moves.some(({ to }) => isStartPage(to));

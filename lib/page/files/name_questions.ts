@@ -2,8 +2,7 @@
  * The questions for new names of files and folders. They are in the page's first script, so that they open at once, and
  * no typed letter is lost. Each returns `undefined` if the user has cancelled.
  */
-import { countText } from "../../runtime/counts.ts";
-import { commonFolder, lastPart, overlap, parentOf, resolveName } from "./names.ts";
+import { commonFolder, describeNames, lastPart, overlap, parentOf, resolveName } from "./names.ts";
 import { ask, choose } from "../controls/question.ts";
 import type { OwnStatus } from "../../protocol/http_replies.ts";
 import { loadOnDemand } from "../load_on_demand.ts";
@@ -50,9 +49,8 @@ export async function askTarget(
   status: OwnStatus | undefined,
 ): Promise<{ folder: string; isCopy: boolean } | undefined> {
   const [first = ""] = names;
-  const what = names.length === 1 ? lastPart(first) : countText(names.length, "file");
   const asked = choose({
-    title: `Move or copy ${what}`,
+    title: `Move or copy ${describeNames(names)}`,
     text: "Choose a folder, or type a new one. An empty field means All files.",
     confirm: "Move",
     other: "Copy",

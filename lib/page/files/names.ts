@@ -54,6 +54,13 @@ export function describeNames(names: readonly string[]): string {
     : countText(names.length, "file");
 }
 
+/** For example `3 files and 1 folder`. */
+export function countNames(names: readonly string[]): string {
+  const { length: folders } = names.filter((name) => name.endsWith("/"));
+  const files = countText(names.length - folders, "file");
+  return folders === 0 ? files : `${folders === names.length ? "" : `${files} and `}${countText(folders, "folder")}`;
+}
+
 /** A name as the path of a URL. */
 export function encodeName(name: string): string {
   return name.split("/").map(encodeURIComponent).join("/");

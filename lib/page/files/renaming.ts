@@ -1,5 +1,4 @@
 /** Renames, moves and copies files and folders. A name includes the folder. */
-import { countText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { describeGains } from "../../protocol/gain_sentences.ts";
 import { nameMirror } from "../../status/mirrors.ts";
@@ -17,7 +16,8 @@ import {
   prepareMoves,
 } from "./destination.ts";
 import { mayWrite } from "../login/log_in.ts";
-import { lastPart, parentOf } from "./names.ts";
+import { countNames, lastPart, parentOf } from "./names.ts";
+import { askAboutTaken, type Resolved } from "./taken_names.ts";
 import { parallelMax } from "../parallel.ts";
 import { followerName } from "../../albums/shot_files.ts";
 import { type ChosenIn, describeBundles, findBundles, notListed } from "./bundles.ts";
@@ -40,12 +40,12 @@ export interface Context {
 /**
  * Gives a file or a folder another name.
  *
- * @returns the ID of the command, and who can read the file; `undefined` if the user has cancelled
+ * @returns the ID of the command, the name that it has got, and who can read it; `undefined` if the user has cancelled
  */
 export async function rename(
   { from, to }: Move,
   context: Context,
-): Promise<{ command: string; note: string } | { error: string } | undefined> {
+): Promise<{ command: string; to: string; note: string } | { error: string } | undefined> {
   if (!await logIn(context) || !await confirmLostPasswords([from], { ...context, verb: "Move" })) return undefined;
   const found = await findBundles([from], context);
   if ("error" in found) return found;
@@ -56,20 +56,29 @@ export async function rename(
   const { id, headers } = beginCommand(`rename ${from} to ${to}`);
   // With a site folder, the name of a top folder decides who reads it.
   const stays = parentOf(to) === parentOf(from) && (parentOf(to) !== "" || context.ring.status?.site === undefined);
-  const prepared = stays
-    ? { note: "" }
-    : await prepareMoves(moves, { ...context, along: found.along, headers, verb: "Move" });
-  if (prepared === undefined || "error" in prepared) return prepared;
-  const notes = [
-    prepared.note,
-    await describeNewReaders(moves, context),
-    await describeMirrors([from], context),
-  ];
-  const { arrived, error } = await transferBundle(moves, { method: "MOVE", headers, taken });
-  if (error !== undefined && arrived.length === 0) return { error };
-  if (error !== undefined) notes.unshift(`${error}.`);
-  notes.push(describeBundles({ ...found, along: arrived.slice(1).map(({ from }) => from) }));
-  return { command: id, note: notes.filter(Boolean).join(" ") };
+  let isAgreed: boolean | undefined;
+  const carryOut = async ({ moves, numbered, replaces }: Resolved, known: ReadonlySet<string>) => {
+    const prepared: Prepared = stays
+      ? { note: "" }
+      : await prepareMoves(numbered, { ...context, along: found.along, headers, verb: "Move", isAgreed });
+    if (prepared === undefined || "error" in prepared) return prepared;
+    ({ isAgreed } = prepared);
+    const notes = [prepared.note, await describeNewReaders(numbered, context), await describeMirrors([from], context)];
+    const { arrived, error, isTaken } = await transferBundle(moves, {
+      method: "MOVE",
+      headers,
+      taken: known,
+      replaces,
+    });
+    const [first] = arrived;
+    if (first === undefined) return { error: error ?? "it has this name already", isTaken };
+    if (error !== undefined) notes.unshift(`${error}.`);
+    notes.push(describeBundles({ ...found, along: arrived.slice(1).map(({ from }) => from) }));
+    return { command: id, to: first.to, note: notes.filter(Boolean).join(" ") };
+  };
+  const result = await carryOut({ moves, numbered: moves, replaces: false }, taken);
+  const [resolved] = result && "isTaken" in result && result.isTaken ? await askAboutTaken([moves]) ?? [] : [];
+  return resolved === undefined ? result : await carryOut(resolved, new Set());
 }
 
 /** Asks the server who gains files by these moves, and returns its sentences. A guest learns nothing of other links. */
@@ -77,7 +86,10 @@ async function describeNewReaders(moves: readonly Move[], { ring }: Context): Pr
   if (!ring.hasSecret || ring.status?.isLink) return "";
   const answers = await judgeMoves(moves.filter(({ from, to }) => parentOf(from) !== parentOf(to)), { isCopy: true });
   const gains = answers.flatMap((answer) => "json" in answer ? answer.json.gains ?? [] : []);
-  return describeGains(gains, { isDone: true }).map((line) => `${line}.`).join(" ");
+  // The user has just chosen these files, and their paths would fill a phone's screen.
+  return describeGains(gains.map((gain) => ({ ...gain, names: [] })), { isDone: true }).map((line) => `${line}.`).join(
+    " ",
+  );
 }
 
 /** A sentence about the mirrors that lose their folders when these names move; empty if there are none. */
@@ -121,17 +133,21 @@ export async function moveTo(
   if (prepared === undefined) return undefined;
   if ("error" in prepared) return { text: `Not ${past}: ${prepared.error}` };
   const errors: string[] = [];
-  const moved = new Set<string>();
+  /** The new names by the old ones. */
+  const moved = new Map<string, string>();
+  const blocked: { bundle: readonly Move[]; error: string }[] = [];
   const notes = [
     prepared.note,
     await describeNewReaders(moves, context),
     isCopy ? "" : await describeMirrors(moves.map(({ from }) => from), context),
   ];
-  const carryOut = async (bundle: readonly Move[]) => {
-    const { arrived, error } = await transferBundle(bundle, { method, headers, taken });
-    if (error !== undefined) errors.push(error);
+  const carryOut = async (bundle: readonly Move[], resolved?: Resolved) => {
+    const how = resolved ? { taken: new Set<string>(), replaces: resolved.replaces } : { taken };
+    const { arrived, error, isTaken } = await transferBundle(bundle, { method, headers, ...how });
+    if (error !== undefined && isTaken && !resolved) blocked.push({ bundle, error });
+    else if (error !== undefined) errors.push(error);
     for (const { from, to } of arrived) {
-      moved.add(from);
+      moved.set(from, to);
       notes.push(await closeMoved(to, { ...context, headers }));
     }
     onProgress(moved.size, moves.length);
@@ -140,25 +156,36 @@ export async function moveTo(
   // The first one makes the folder if there is none.
   if (first !== undefined) await carryOut(first);
   const hasFolder = (bundle: readonly Move[]) => bundle.some(({ from }) => from.endsWith("/"));
-  await forEachAtOnce(others.filter(hasFolder), { atOnce: parallelMax, act: carryOut });
+  await forEachAtOnce(others.filter(hasFolder), { atOnce: parallelMax, act: (bundle) => carryOut(bundle) });
   await forEachList(others.filter((bundle) => !hasFolder(bundle)), async (some) => {
     const body = JSON.stringify(some.flat());
     const answer = await send(urlWith("move", isCopy ? { copy: "" } : {}), { method: "POST", headers, body });
     if (!("error" in answer)) {
-      for (const { from } of some.flat()) moved.add(from);
+      for (const { from, to } of some.flat()) moved.set(from, to);
       onProgress(moved.size, moves.length);
     } else if (answer.status !== undefined && answer.status !== 401 && answer.status < 500) {
       // Nothing has changed, as one of the files cannot move, or is in a bucket.
-      await forEachAtOnce(some, { atOnce: parallelMax, act: carryOut });
+      await forEachAtOnce(some, { atOnce: parallelMax, act: (bundle) => carryOut(bundle) });
     } else errors.push(answer.error);
   });
-  const done = moved.size;
-  const failure = errors.length === 0 ? "" : `${countText(moves.length - done, "file")} not ${past}: ${errors[0]}`;
-  if (done === 0) return { text: failure };
+  const resolved = blocked.length === 0 ? undefined : await askAboutTaken(blocked.map(({ bundle }) => bundle));
+  const numbered = resolved?.flatMap(({ numbered }) => numbered) ?? [];
+  // A password may cover only the names without a number.
+  const { isAgreed } = prepared;
+  const again = resolved && await prepareMoves(numbered, { ...context, along: found.along, headers, verb, isAgreed });
+  if (resolved === undefined || again === undefined || "error" in again) {
+    errors.push(...blocked.map(({ error }) => error));
+  } else {
+    notes.push(again.note, await describeNewReaders(numbered, context));
+    await forEachAtOnce(resolved, { atOnce: parallelMax, act: (one) => carryOut(one.moves, one) });
+  }
+  const left = moves.map(({ from }) => from).filter((name) => !moved.has(name));
+  const failure = errors.length === 0 ? "" : `${countNames(left)} not ${past}: ${errors[0]}`;
+  if (moved.size === 0) return { text: failure };
   const followers = describeBundles({ ...found, along: found.along.filter((name) => moved.has(name)) });
-  const note = [...notes.filter(Boolean).slice(0, notesMax), followers].join(" ").trim();
-  const text = [`${countText(done, "file")} ${past} to ${place}`, failure, note].filter(Boolean).join(". ");
-  return { text, command: id, names: moves.flatMap(({ from, to }) => [from, to]), gone: isCopy ? [] : [...moved] };
+  const note = [...[...new Set(notes)].filter(Boolean).slice(0, notesMax), followers].join(" ").trim();
+  const text = [`${countNames([...moved.keys()])} ${past} to ${place}`, failure, note].filter(Boolean).join(". ");
+  return { text, command: id, names: [...moved].flat(), gone: isCopy ? [] : [...moved.keys()] };
 }
 
 /** Makes a folder. Returns who can read it, an error, or `undefined` if the user has cancelled. */
@@ -193,31 +220,40 @@ async function readTaken(folder: string, bundles: readonly Move[][]): Promise<Se
 /** Moves or copies the files of one shot. All stay if one of their names is taken, or if the first one fails. */
 async function transferBundle(
   moves: readonly Move[],
-  { method, headers, taken }: { method: "MOVE" | "COPY"; headers: Record<string, string>; taken: ReadonlySet<string> },
-): Promise<{ arrived: Move[]; error: string | undefined }> {
+  { method, taken, ...options }: { method: "MOVE" | "COPY"; taken: ReadonlySet<string> } & TransferOptions,
+): Promise<{ arrived: Move[]; error: string | undefined; isTaken?: boolean }> {
   const [arrived, errors]: [Move[], string[]] = [[], []];
   const blocked = moves.find(({ to }) => taken.has(to));
-  if (blocked !== undefined) return { arrived, error: describeTaken(blocked.to) };
+  if (blocked !== undefined) return { arrived, error: describeTaken(blocked.to), isTaken: true };
   for (const move of moves) {
-    const { error } = await transfer(method, { ...move, headers }) ?? {};
+    const { error, isTaken = false } = await transfer(method, { ...move, ...options }) ?? {};
     if (error === undefined) arrived.push(move);
-    else if (arrived.length === 0) return { arrived, error };
+    else if (arrived.length === 0) return { arrived, error, isTaken };
     else errors.push(`${lastPart(move.from)} stayed (${error})`);
   }
   return { arrived, error: errors.join(", ") || undefined };
 }
 
 function describeTaken(name: string): string {
-  return `there is already a file named ${name.replace(/\/$/, "")}`;
+  return `there is already a ${name.endsWith("/") ? "folder" : "file"} named ${name.replace(/\/$/, "")}`;
 }
 
-/** Moves or copies one file or folder, and never replaces another one. Returns an error if it was not done. */
+/** The fields of the command, and whether the user has agreed to replace a file. */
+interface TransferOptions {
+  headers: Record<string, string>;
+  replaces?: boolean;
+}
+
+/** Moves or copies one file or folder. Returns an error if it was not done. */
 async function transfer(
   method: "MOVE" | "COPY",
-  { from, to, headers }: { from: string; to: string; headers: Record<string, string> },
-): Promise<{ error: string } | undefined> {
+  { from, to, headers, replaces }: Move & TransferOptions,
+): Promise<{ error: string; isTaken: boolean } | undefined> {
   const begin = () =>
-    send(fileUrl(from), { method, headers: { ...headers, "Destination": fileUrl(to), "Overwrite": "F" } });
+    send(fileUrl(from), {
+      method,
+      headers: { ...headers, "Destination": fileUrl(to), "Overwrite": replaces ? "T" : "F" },
+    });
   let answer = await begin();
   if ("error" in answer && answer.status === 409) {
     // WebDAV requires that the target folder exists.
@@ -226,7 +262,7 @@ async function transfer(
   }
   if (!("error" in answer)) return undefined;
   const isTaken = answer.status === 412;
-  return { error: isTaken ? describeTaken(to) : answer.error };
+  return { error: isTaken ? describeTaken(to) : answer.error, isTaken };
 }
 
 async function makeFolders(folder: string, headers: Record<string, string>): Promise<void> {

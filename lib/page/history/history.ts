@@ -18,6 +18,8 @@ export interface Tally {
   added: number;
   /** How many of the added files are pictures. */
   pictures: number;
+  /** The files that have got another content. */
+  changed: number;
   restored: number;
   deleted: number;
   moved: number;
@@ -165,7 +167,7 @@ export class History {
 export function describeCommands(commands: readonly Command[], canUndo: boolean): Deed[] {
   const undone = new Set<string>();
   return commands.map((command) => {
-    const { id, by, until, from, put, deleted, names, folder = "", pictures = 0 } = command;
+    const { id, by, until, from, put, deleted, names, folder = "", pictures = 0, replaced = 0 } = command;
     const kind = commandKindOf(command);
     const target = kind.type === "undo" ? kind.id : "";
     const isUndone = undone.has(id);
@@ -176,11 +178,13 @@ export function describeCommands(commands: readonly Command[], canUndo: boolean)
     // Older releases do not record moves.
     const { moved = kind.type === "move" ? Math.min(put, deleted) : 0 } = command;
     const written = Math.max(0, put - moved);
-    const added = bringsBack(command) ? 0 : written;
+    const changed = bringsBack(command) ? 0 : Math.min(replaced, written);
+    const added = bringsBack(command) ? 0 : written - changed;
     const tally = {
       added,
       pictures: pictures === put ? added : 0,
-      restored: written - added,
+      changed,
+      restored: written - added - changed,
       deleted: Math.max(0, deleted - moved),
       moved,
       folder,
@@ -189,8 +193,12 @@ export function describeCommands(commands: readonly Command[], canUndo: boolean)
     const isPurge = kind.type === "purge";
     const text = isMove
       ? describeMove({ ...command, moved }, kind.type === "move" ? kind.names : "")
+      : count === 0
+      ? describeFolders(command)
       : count === 1
-      ? `${added === 1 ? "added" : put === 1 ? "restored" : "deleted"} ${names[0] ?? "a file"}`
+      ? `${added === 1 ? "added" : changed === 1 ? "changed" : put === 1 ? "restored" : "deleted"} ${
+        names[0] ?? "a file"
+      }`
       : describeTally(tally);
     const existedAt = deleted === 0 ? until : put === 0 ? new Date(Date.parse(from) - 1).toISOString() : "";
     return {
@@ -202,7 +210,7 @@ export function describeCommands(commands: readonly Command[], canUndo: boolean)
       names: isMove ? [] : [...new Set(names)].slice(0, namedMax),
       more: isMove ? "" : rest,
       tone: "plain",
-      icon: target !== "" ? "back" : isMove ? "folder" : put === 0 && deleted > 0 ? "bin" : "up",
+      icon: target !== "" ? "back" : isMove || count === 0 ? "folder" : put === 0 && deleted > 0 ? "bin" : "up",
       ...(canUndo && id !== "" && !isUndone && !isPurge ? { undo: id } : {}),
       isUndone,
       ...(kind.type === "deploy" ? { isDeploy: true } : {}),
@@ -232,10 +240,21 @@ function describeMove({ moved, move, names: files }: Command & { moved: number }
   return from === undefined ? `moved ${count}` : `moved ${from} to ${to}`;
 }
 
+/** For example `made the folder trip/`, for a command that has changed no file. */
+function describeFolders({ madeFolders = [], removedFolders = [], ...command }: Command): string {
+  const [made, removed] = [madeFolders, removedFolders].map((names) =>
+    `the folder${names.length === 1 ? "" : "s"} ${names.join(", ")}`
+  );
+  if (removedFolders.length === 0) return madeFolders.length === 0 ? "changed a folder" : `made ${made}`;
+  if (madeFolders.length === 0) return `deleted ${removed}`;
+  const isMove = ["move", "undo"].includes(commandKindOf(command).type);
+  return isMove ? `moved ${removed} to ${madeFolders.join(", ")}` : `made ${made} and deleted ${removed}`;
+}
+
 /** For example `added 40 photos to holiday/`. */
-export function describeTally({ added, pictures, restored, deleted, moved, folder }: Tally): string {
-  const place = folder === "" ? "" : ` ${restored + deleted + moved === 0 ? "to" : "in"} ${folder}`;
-  const deeds = Object.entries({ added, restored, moved, deleted }).filter(([, count]) => count > 0)
+export function describeTally({ added, pictures, changed, restored, deleted, moved, folder }: Tally): string {
+  const place = folder === "" ? "" : ` ${changed + restored + deleted + moved === 0 ? "to" : "in"} ${folder}`;
+  const deeds = Object.entries({ added, changed, restored, moved, deleted }).filter(([, count]) => count > 0)
     .map(([verb, count]) => `${verb} ${countText(count, verb === "added" && pictures === added ? "photo" : "file")}`);
   return new Intl.ListFormat("en-GB").format(deeds) + place;
 }

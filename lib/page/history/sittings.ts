@@ -35,12 +35,15 @@ export function sumUp(sitting: Sitting): Deed {
   const [{ at, by }] = sitting;
   const lasting = lastingIn(sitting);
   const [first = sitting[0]] = lasting;
-  const tallies = lasting.flatMap(({ tally }) => tally ?? []);
+  // A change of empty folders has no files to count.
+  const counted = lasting.filter(({ tally }) => tally !== undefined && describeTally({ ...tally, folder: "" }) !== "");
+  const tallies = counted.flatMap(({ tally }) => tally ?? []);
   const sum = (field: Exclude<keyof Tally, "folder">) => tallies.reduce((sum, tally) => sum + tally[field], 0);
   const folder = commonFolder(tallies.map(({ folder }) => folder));
   const total = {
     added: sum("added"),
     pictures: sum("pictures"),
+    changed: sum("changed"),
     restored: sum("restored"),
     deleted: sum("deleted"),
     moved: sum("moved"),
@@ -51,7 +54,7 @@ export function sumUp(sitting: Sitting): Deed {
     at,
     ...(by !== undefined && { by }),
     kind: "files",
-    text: lasting.length > 1 ? describeTally(total) : first.text,
+    text: counted.length > 1 ? describeTally(total) : (counted[0] ?? first).text,
     names: names.slice(0, namedMax),
     more: names.length > namedMax || lasting.some(({ more }) => more !== "") ? " …" : "",
     tone: "plain",

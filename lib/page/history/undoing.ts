@@ -96,7 +96,10 @@ export class Undoing {
   #show(undone: ChangedBack, button: Pick<Done, "command" | "isUndo"> = {}): void {
     if ("error" in undone) return this.#onDone({ text: `Not undone: ${undone.error}`, ...button });
     const { restored, deleted, moved, kept, names } = countApart(undone.done);
+    const { restoredFolders = 0, deletedFolders = 0 } = undone.done;
     const parts = [
+      ...(restoredFolders === 0 ? [] : [`${countText(restoredFolders, "folder")} restored`]),
+      ...(deletedFolders === 0 ? [] : [`${countText(deletedFolders, "folder")} deleted`]),
       ...(restored === 0 ? [] : [`${countText(restored, "file")} restored`]),
       ...(moved === 0 ? [] : [`${countText(moved, "file")} moved back`]),
       ...(deleted === 0 ? [] : [`${countText(deleted, "file")} deleted`]),
@@ -110,9 +113,8 @@ export class Undoing {
       text: [parts.join(", ") || "Nothing has changed since", ...describeReaders({ ...undone.done, gains: [] })].join(
         ". ",
       ),
-      ...(restored + deleted + moved === 0 ? {} : { ...button, command: undone.id }),
+      ...(restored + deleted + moved + restoredFolders + deletedFolders === 0 ? {} : { ...button, command: undone.id }),
     });
-    this.#history.refresh();
   }
 }
 

@@ -35,8 +35,7 @@ export class ServersView {
    */
   show(servers: readonly ServerFacts[], chosen: string): void {
     const live = servers.filter(({ state }) => state !== "dead" && state !== "left").length;
-    const all = servers.filter(({ state }) => state !== "left").length;
-    this.circle.show(servers, { title: `${live} of ${all}`, text: "answer", chosen });
+    this.circle.show(servers, { title: `${live} of ${servers.length}`, text: "answer", chosen });
     const sorted = servers.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
     const old = oldServers(servers);
     const rows = sorted.map((server) => {

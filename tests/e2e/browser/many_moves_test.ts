@@ -39,6 +39,8 @@ Deno.test({
       await fill("some/", ["a.txt", "b.txt", "c.txt", "inner/d.txt"]);
       await watched.waitForText("#files-summary", "4 files");
       await moveAll("target");
+      await watched.waitForText("#question-title", "Another b.txt");
+      await page.click("#question-cancel");
       await said("1 file not moved: there is already a file named target/b.txt");
       assertEquals(await namesIn("some/"), ["b.txt"]);
       assertEquals(await namesIn("target/"), ["a.txt", "b.txt", "c.txt", "inner/d.txt"]);

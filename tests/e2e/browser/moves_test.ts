@@ -22,6 +22,10 @@ Deno.test({
     const namesIn = async (folder: string) =>
       (await album.filesIn(folder)).map(({ name }) => name.slice(folder.length));
     const said = (text: string) => watched.waitForText("#toast-text", text);
+    const cancelTaken = async () => {
+      await watched.waitForText("#question-title", "Another A.MOV is there already");
+      await page.click("#question-cancel");
+    };
     const rename = async (name: string, typed: string) => {
       await owner.go(name);
       await page.click("#panel [aria-label='Rename or move']");
@@ -41,11 +45,13 @@ Deno.test({
     await step("if one of the names is taken, or the length of the film is unknown", async () => {
       await put("taken/", ["A.MOV"]);
       await rename("rows/a.jpg", "taken/a.jpg");
+      await cancelTaken();
       await said("Not renamed: there is already a file named taken/A.MOV");
       await page.route(/taken\.json/, (route) => route.abort(), { times: 1 });
       await page.click("#panel [aria-label=Delete]");
       await said("Not deleted");
       await owner.transfer("rows/a.jpg", { target: "taken" });
+      await cancelTaken();
       await said("4 files not moved");
       assertEquals(await namesIn("rows/"), live);
       assertEquals(await page.isVisible("#toast-action"), false);

@@ -30,6 +30,15 @@ Deno.test({
     await page.click("#panel button:text('Let it leave')");
     await page.click("#question-confirm");
     await watched.waitForText("#state h1", `:${second.port} was stopped`);
+    await watched.waitForText("#servers-picture .centre", "1 of 2");
+    await page.setViewportSize({ width: 390, height: 844 });
+    await page.evaluate(
+      `document.querySelector("#servers-list small").append(" · has only 1,178 of about 1,200 files")`,
+    );
+    const cutOff = await page.locator("#servers-list small").first().evaluate((note) =>
+      note.scrollWidth - note.clientWidth
+    );
+    assertEquals(cutOff, 0);
     await page.click("#servers-list li.left a");
     await page.click("#panel button:text('Forget it')");
     await page.click("#question-confirm");

@@ -81,7 +81,7 @@ Deno.test({
     await owner.transfer("www/members/e.txt", { target: "www/old" });
     await watched.waitForText("#toast-text", "would lose its password");
     await owner.transfer("www/members/", { target: "www/new" });
-    await watched.waitForText("#toast-text", "1 file moved to www/new/");
+    await watched.waitForText("#toast-text", "1 folder moved to www/new/");
 
     await Deno.mkdir(album.machine.path("www"));
     await Deno.writeTextFile(album.machine.path("www/f.txt"), "f");
