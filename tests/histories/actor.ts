@@ -64,6 +64,10 @@ export interface Result {
   readonly silentRevocations?: readonly string[];
   /** The host names with a wrong site, and the wrong problems about them. */
   readonly wrongSites?: readonly string[];
+  /** The folders that an undo has left or lost, the permissions that it has reverted, and the links that stay behind. */
+  readonly wrongFolders?: readonly string[];
+  readonly revertedPermissions?: readonly string[];
+  readonly lostLinks?: readonly string[];
   /** The differences between a list of deleted files and the model. */
   readonly wrongTrash?: readonly string[];
   /** The differences between the list of access and the model. */

@@ -279,6 +279,15 @@ export const rules = {
     for (const text of differences(returnsTo, after)) yield `unlike before the command, ${text}`;
   },
 
+  /** An undo removes the empty folders that its command has made, and brings back the others (`empty_folders.ts`). */
+  folders: ({ result }: Evidence) => result.wrongFolders ?? [],
+
+  /** No undo or restore reverts `ring private` or `ring public` of a folder. */
+  folderPermissions: ({ result }: Evidence) => result.revertedPermissions ?? [],
+
+  /** A link follows the rename of an empty folder, ends with its deletion, and follows their undos. */
+  folderLinks: ({ result }: Evidence) => result.lostLinks ?? [],
+
   /** A backup that is restored in a new ring is the same for everybody. */
   *backup({ result: { restored }, after }: Evidence) {
     if (restored === undefined) return;

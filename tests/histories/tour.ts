@@ -76,6 +76,11 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "cancelledCommands", servers: 2, events: ["preview", "slow", "exceed", "upload", "finish"] },
   { do: "fillingDisk", percent: 92, days: ["delete", "edit", "film", "add"] },
   { do: "reusedNames", protects: false, events: ["deleteScan", "fileScan", "save", "overwriteTwice", "add", "add"] },
+  {
+    do: "emptyFolders",
+    hasSite: true,
+    events: [["make", "page", 0, 2], ["rename", "cli", 0, 3], ["undo", "page", 0, 0]],
+  },
   { do: "nights", nights: [{ keep: 1 }, { cleansUp: true }] },
   { do: "lackingBackup", bytesMax: 30, deleted: "bbb/y.txt", keeps: true, events: ["restart", "forget", "gc"] },
   { do: "download", place: "ddd/", to: "eee/" },

@@ -10,6 +10,7 @@ import { forget, join, listAccess } from "./computers.ts";
 import { deploysAndFaults } from "./deploys_and_faults.ts";
 import { damage, overfill, readRanges, squeeze } from "./disks.ts";
 import { dueFiles } from "./due_files.ts";
+import { emptyFolders } from "./empty_folders.ts";
 import { copy, edit, mkdir, move, put, remove, rmdir } from "./files.ts";
 import { cancelledCommands } from "./cancelled_commands.ts";
 import { fillingDisk } from "./filling_disk.ts";
@@ -130,6 +131,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     cancelledCommands,
     fillingDisk,
     reusedNames,
+    emptyFolders,
     protectedPhotos,
     restoredDatabase,
     damage,
