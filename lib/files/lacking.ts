@@ -34,7 +34,7 @@ export function lackingError(place: string): ResourceError {
   return new ResourceError(status, error);
 }
 
-/** Whether no live server has the content of a file, or the outcome of its last write is open. */
+/** Whether no live server has stored a file, or the outcome of its last write is open. */
 export function isLacking({ server }: Pick<Files, "server">, name: string): boolean {
   const [stored = name] = nameForms(name);
   const [first] = server.lackingIn(stored);

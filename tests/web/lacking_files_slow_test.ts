@@ -9,6 +9,7 @@ import { atPage, fill, visit } from "../server/access/site_ring.ts";
 import { checkIntervalMs, pictureOf, startSecond, withoutBodies } from "../server/club.ts";
 import { replaceMethod } from "../server/double.ts";
 import { ip } from "../server/ring.ts";
+import { makeDue, testAtSmallServer } from "../server/small_server.ts";
 import { eventually } from "../support/eventually.ts";
 import { ask, type HttpRequest } from "./exchange.ts";
 import { s3Client } from "./s3/s3_client.ts";
@@ -129,6 +130,18 @@ testAsOwner("programs get 503 for exactly the replies that would confirm a lacki
     ] as const
   ) assertEquals((await s3Of(owner)(call)).status, status, JSON.stringify(call));
 }, options);
+
+testAtSmallServer("a due file is no stored copy, even if its body is on the disk", async (owner) => {
+  await fill(owner, { "other/twin.txt": "twin".padEnd(30_000) });
+  await makeDue(owner, { "docs/a.txt": "twin" });
+  await assertStatuses(owner, [["PROPFIND /docs/", { headers: { Depth: "1" } }, 503], [
+    "HEAD /other/twin.txt",
+    {},
+    200,
+  ]]);
+  const port = Number(new URL(owner.ring.server().web ?? "").port);
+  assertEquals((await s3Client(port, { secretKey: owner.secret?.reveal() ?? "" })("/docs?list-type=2")).status, 503);
+});
 
 testAsOwner("a name with an open outcome closes its folder, and no other", async (owner) => {
   await fill(owner, { "docs/a/b.txt": "b", "docs/c.txt": "c" });

@@ -89,7 +89,9 @@ export class KnownFiles {
     const node = this.#node;
     if (!node.hasPrivateDueOutOfReach) return;
     for (const name of this.#overlay.privateNamesIn({ prefix, after })) {
-      if (node.isOutOfReach(name) && (node.known.isUnconfirmed(name) || this.lacksBody(name))) yield name;
+      // A body without its record does not count: it may be staged, or an older version, and go at any time.
+      const hasContent = node.known.isUnconfirmed(name) || (node.known.newest(name, undefined)?.size ?? 0) > 0;
+      if (hasContent && node.isOutOfReach(name)) yield name;
     }
   }
 
