@@ -328,13 +328,17 @@ export function hasChanged(
 
 /**
  * As {@linkcode hasChanged}, at a server with due records. A list may expect an unconfirmed record, as clients see it, or
- * the confirmed one, as its write may be stored nowhere.
+ * the confirmed one, as its write may be stored nowhere. A list that writes the due content may also expect the stored
+ * record: it was made at a server without the due one, and loses nothing.
  */
 export function hasChangedWithDue(
   stored: FileRecord | undefined,
   { due, ...options }: Parameters<typeof hasChanged>[1] & { readonly due: KnownRecords | undefined },
 ): boolean {
-  const { name } = options.file;
+  const { name, sha256 } = options.file;
   if (!due?.has(name)) return hasChanged(stored, options);
-  return hasChanged(due.newest(name, stored), options) && hasChanged(due.newestConfirmed(name, stored), options);
+  const newest = due.newest(name, stored);
+  const expected = [newest, due.newestConfirmed(name, stored)];
+  if (sha256 !== undefined && sha256 === newest?.sha256) expected.push(stored);
+  return expected.every((record) => hasChanged(record, options));
 }

@@ -195,11 +195,9 @@ export class Changes {
     what: { readonly list: BodyName; readonly sources: readonly string[] },
     then: (result: ListCheck) => void,
   ): void {
-    const { effects, firstFiles, membership } = this.#parts;
-    const isAlive = membership.self?.status === "alive";
-    // While this server catches up, only its own writes that are under way may be missing on the others.
-    const after = (stampMillis(claim) - underWayMsMax).toString(16).padStart(12, "0");
-    effects.check({ ...what, ...(isAlive ? {} : { after }) }, (result) => {
+    const { effects, firstFiles } = this.#parts;
+    const after = this.#comparedAfter(claim);
+    effects.check({ ...what, ...(after !== undefined && { after }) }, (result) => {
       const { names, changed } = result;
       // Otherwise the change is not sent with this claim.
       if (names !== undefined && changed.length === 0) {
@@ -208,6 +206,15 @@ export class Changes {
       }
       then(result);
     });
+  }
+
+  /** The stamp after which this server's records count for a change; `undefined` if a missing record counts, too. */
+  #comparedAfter(claim: Stamp): string | undefined {
+    const { membership, repair } = this.#parts;
+    // While this server catches up, only its own writes that are under way may be missing on the others.
+    if (membership.self?.status !== "alive") return (stampMillis(claim) - underWayMsMax).toString(16).padStart(12, "0");
+    // The list may expect a file of a member that is gone, which another server knows by name.
+    return repair.completeness.goneHolders.length > 0 ? "" : undefined;
   }
 
   /**

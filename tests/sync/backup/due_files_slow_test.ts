@@ -1,6 +1,8 @@
 /** Backups and restores at a server that knows the names of the files which only a stopped server has. */
 import { assertEquals, assertMatch } from "@std/assert";
 import type { Owner } from "../../cli/owner.ts";
+import { startSecond } from "../../server/club.ts";
+import { untilAlive } from "../../server/ring.ts";
 import { makeDue, testAtSmallServer } from "../../server/small_server.ts";
 
 /** The texts of the ring's files in `docs/`, as a command downloads them. */
@@ -31,3 +33,18 @@ testAtSmallServer("a restore stores due files, although their hashes are those o
   assertMatch((await owner.run("restore / --from ~/backup")).output, /2 restored, 1 unchanged/);
   assertEquals(await readDocs(owner), ["a", "b"]);
 });
+
+for (const [index, place] of ["the small server", "the new one"].entries()) {
+  testAtSmallServer(`after a new server has replaced the lost one, a restore works at ${place}`, async (owner) => {
+    owner.save({ "docs/a.txt": "older" });
+    await owner.run("put ~/docs");
+    await makeDue(owner, { "docs/a.txt": "a", "docs/b.txt": "b" }, () => owner.run("backup ~/backup"));
+    const { address } = owner.ring.server();
+    await startSecond(owner, { previous: address, dataDirectory: () => owner.path("new") });
+    await untilAlive(address, 2, owner.secret);
+    owner.address = owner.ring.server(index).address;
+    const { exitCode, output } = await owner.run("restore / --from ~/backup");
+    assertEquals(exitCode, 0, output);
+    assertEquals(await readDocs(owner), ["a", "b"]);
+  });
+}
