@@ -376,11 +376,13 @@ class History implements AsyncDisposable {
         isExact: (one.door === "GET" && one.person.grant === undefined && exceptionFor(one) === undefined) ||
           (one.isExact && one.contents.length > 0 && (one.answer?.status ?? 200) < 300),
       })),
-      // It may refuse a list, but sends no part of one.
+      // It may refuse a list, but sends no part of one. Until it has a link, it takes the guest for a visitor, who
+      // gets the list of the public files in a ring without a site folder.
       listed: listed.map((one) => ({
         ...one,
         door: early(one),
-        ...(one.names.length === 0 && { covers: () => false }),
+        ...((one.names.length === 0 || (site === undefined && one.person.link !== undefined)) &&
+          { covers: () => false }),
       })),
     });
   }
