@@ -5,7 +5,6 @@
  * child process with its own namespaces. Transfers take minutes and little CPU time, so many run at once. To measure
  * another release, name its executable in `RING_EXECUTABLE`.
  */
-import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { ringProgram } from "../../../e2e/ring_bundle.ts";
 import { describeMachine } from "../machine.ts";
@@ -17,9 +16,8 @@ import { type Outcome, queueMs, type Transfer, ways, works } from "./transfer.ts
 /** The rates of the line in each direction, in Mbit/s. */
 const rates = [2, 5];
 
-/** How many transfers run at once, and the time between two starts, in milliseconds: a start needs the processor. */
+/** How many transfers run at once. */
 const transfersAtOnce = 32;
-const startPauseMs = 4000;
 
 /** The goal: an upload takes at most so many times MinIO's time. */
 const ratioMax = 1.3;
@@ -90,23 +88,29 @@ async function runAll(transfers: readonly Transfer[]): Promise<ReadonlyMap<strin
   const running = new Set<Promise<void>>();
   for (const transfer of transfers) {
     if (running.size === transfersAtOnce) await Promise.race(running);
-    const done = run(transfer).then((outcome) => {
+    const begun = Promise.withResolvers<void>();
+    const done = run(transfer, begun.resolve).then((outcome) => {
       console.error(`${labelOf(transfer)}: ${JSON.stringify(outcome)}`);
       outcomes.set(labelOf(transfer), outcome);
       running.delete(done);
     });
     running.add(done);
-    await delay(startPauseMs);
+    // Servers need the processor to start, so only one transfer is prepared at a time.
+    await Promise.race([begun.promise, done]);
   }
   await Promise.all(running);
   return outcomes;
 }
 
-async function run(transfer: Transfer): Promise<Outcome> {
+async function run(transfer: Transfer, onBegin: () => void): Promise<Outcome> {
   const script = fileURLToPath(new URL("transfer.ts", import.meta.url));
   using spawned = spawnInNamespaces(script, [JSON.stringify(transfer)]);
-  const [text, { success }] = await Promise.all([new Response(spawned.child.stdout).text(), spawned.child.status]);
-  return success ? JSON.parse(text) : { seconds: NaN, bytes: NaN, error: "not measured" };
+  let text = "";
+  for await (const more of spawned.child.stdout.pipeThrough(new TextDecoderStream())) {
+    text += more;
+    onBegin();
+  }
+  return (await spawned.child.status).success ? JSON.parse(text) : { seconds: NaN, bytes: NaN, error: "not measured" };
 }
 
 function keysOf<Table extends object>(table: Table): readonly (keyof Table)[] {

@@ -1,5 +1,6 @@
 /**
- * One transfer over a slow line. This program runs in namespaces of its own (`slow_line.ts`), and prints its outcome.
+ * One transfer over a slow line. This program runs in namespaces of its own (`slow_line.ts`). It prints an empty
+ * line when it is prepared, and then its outcome.
  *
  * The client and the first server are at the near end of the line. The far end has the second server, or MinIO.
  */
@@ -82,10 +83,13 @@ async function measure({ megabits, work, way, client: name, program }: Transfer)
     else await Deno.writeFile(machine.path("files", `${index}.bin`), body);
   }
   await run(prepare);
+  console.log();
 
   const logged = way === "MinIO" ? undefined : () => Deno.readTextFileSync(machine.path("access.log"));
   // The server gathers the lines of its log for a second.
   await new Promise((resolve) => setTimeout(resolve, 2000));
+  const countDeaths = () => machine.servers.flatMap(({ stderr }) => stderr.match(/ is dead/g) ?? []).length;
+  const deathsBefore = countDeaths();
   const loggedBefore = logged?.().length;
   await shapeLine(["add", "root", "tbf", "rate", `${megabits}mbit`, "burst", "16k", "latency", `${queueMs}ms`]);
   const begunAt = performance.now();
@@ -104,7 +108,7 @@ async function measure({ megabits, work, way, client: name, program }: Transfer)
     }
   };
   // A write does not wait for a dead server, so the time would be too short.
-  const hasDied = machine.servers.some(({ stderr }) => stderr.includes(" is dead"));
+  const hasDied = countDeaths() > deathsBefore;
   const error = failure ?? (hasDied ? "a server was declared dead" : undefined) ??
     await (verify === undefined ? compare() : run(verify)).catch(String);
   if (error || retries) console.error(logged?.().slice(loggedBefore), ...machine.servers.map((one) => one.transcript));
@@ -158,7 +162,7 @@ async function startServers(
     await response.bytes();
     return response.ok;
   }, { what: "a ready server", withinMs: startMsMax });
-  await askStore(storeOf(ring), { method: "PUT", target: "/docs" });
+  await makeBucket(ring);
   if (minio !== undefined) {
     const args = ["mount", "films/", `${minio.s3}/docs`, "--ip", nearIp];
     const { code, stderr } = await machine.run(args, { env: environmentOf(minio) });
@@ -179,11 +183,14 @@ async function startMinio({ directory: cwd }: Machine, running: AsyncDisposableS
   };
   const args = [...atFarEnd.slice(1), "minio", "server", "--quiet", "--address", `${farIp}:9000`, "minio"];
   const process = running.use(PeerProcess.spawn("ip", { args, cwd, env }));
-  await eventually(() => {
-    process.assertRunning();
-    return askStore(storeOf(minio), { method: "PUT", target: "/docs" }).then(() => true, () => false);
-  }, { what: "MinIO", withinMs: startMsMax });
+  await makeBucket(minio).finally(() => process.assertRunning());
   return minio;
+}
+
+/** Makes the bucket `docs`, as soon as a store accepts that. */
+async function makeBucket(endpoint: Endpoint): Promise<void> {
+  const make = () => askStore(storeOf(endpoint), { method: "PUT", target: "/docs" }).then(() => true, () => false);
+  await eventually(make, { what: `a bucket at ${endpoint.s3}`, withinMs: startMsMax });
 }
 
 function storeOf({ s3: origin, accessKey, secretKey }: Endpoint): ObjectStore {
