@@ -240,7 +240,7 @@ export class UndoPlanner {
       for (const marker of markers) {
         const origin = originOf(marker);
         const { type } = commandKindOf(origin);
-        // A public mirror of 1.3.0 claims its folder in a command with the same text.
+        // An older public mirror claims its folder in a command with the same text.
         const isMarking = type === "public" || (type === "private" && setsPermission(marker));
         if (isMarking && isSameClient(origin, client)) last = newerOf(last, marker);
       }

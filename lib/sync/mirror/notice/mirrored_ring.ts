@@ -327,7 +327,7 @@ export class MirroredRing {
     // The digest alone does not prove it: it returns to an earlier value if a file was added, deleted, and its
     // tombstone dropped.
     const isKnown = digest === this.#state.fact("digest") && this.#changed.size + this.#lacking.size === 0;
-    // A server of 1.3.0 that lacks files sends the digest of the others.
+    // An older server that lacks files sends the digest of the others.
     if (!isKnown || status.compared !== undefined || status.isPartial) await this.#compareAll(client, status);
     // An older server does not report markers, and an older mirror has not read them: the digest does not tell.
     if (!dryRun) await this.#compareMarkers(client, status);
