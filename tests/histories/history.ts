@@ -376,12 +376,12 @@ class History implements AsyncDisposable {
         isExact: (one.door === "GET" && one.person.grant === undefined && exceptionFor(one) === undefined) ||
           (one.isExact && one.contents.length > 0 && (one.answer?.status ?? 200) < 300),
       })),
-      // It may refuse a list, but sends no part of one. Until it has a link, it takes the guest for a visitor, who
+      // It may refuse a list, but sends no part of one. Until it has a key, it takes its user for a visitor, who
       // gets the list of the public files in a ring without a site folder.
       listed: listed.map((one) => ({
         ...one,
         door: early(one),
-        ...((one.names.length === 0 || (site === undefined && one.person.link !== undefined)) &&
+        ...((one.names.length === 0 || (site === undefined && one.person.grant !== undefined)) &&
           { covers: () => false }),
       })),
     });
