@@ -189,8 +189,8 @@ function dueAfter(played: Played, { guest, grant: { place, kind } }: { guest: Pe
     return removed === undefined || namesAt(before, removed).every((name) => after.files.has(name));
   }
   if (!isOk) return "emptiedLink";
-  // The undo of the undo that has brought it back.
-  if (step.do === "undo" && step.step === guest.backBy) return kind === "add";
+  // The undo of the undo that has brought it back. A link that only adds stays, unless a marker has gone, too.
+  if (step.do === "undo" && step.step === guest.backBy) return kind === "add" && "emptiedLink";
   if (!isFolder(place)) return false;
   const hasFolders = ["delete", "move"].includes(step.do) && step.via !== "s3";
   if (hasFolders && isWithin(place, step.place ?? "/")) {
