@@ -210,6 +210,7 @@ const forget: TroubleKind = {
       for (const name of only) home.files.delete(name);
       if (home.unfinishedSources.has(server)) home.missing ??= { knownTo: new Set() };
       if (only.length === 0) return {};
+      for (const { faults } of ring.live) faults.loseHeldBodies();
       home.missing = { knownTo: new Set(only.some((name) => home.listed.has(name)) ? ring.live : []) };
       noteWorse(texts.missing, { home, status });
       return {};
