@@ -71,8 +71,7 @@ testOnMachine(
     // SIGSTOP prevents an acknowledgement, so the second server is still joining the parts when it is killed.
     third.kill("SIGSTOP");
     const lost = complete(second, upload, parts).then(() => "completed", () => "lost");
-    const words = `sent BODY of ${bytes.length} bytes`;
-    await eventually(() => second.stderr.includes(words), { what: words });
+    await eventually(() => /sent FORWARD.*"films\/a"/.test(second.stderr), { what: "the write of the object" });
     second.kill("SIGKILL");
     third.kill("SIGCONT");
     assertEquals(await lost, "lost");
