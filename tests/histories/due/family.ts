@@ -256,6 +256,7 @@ export class Family implements Disposable {
     const { rented, home: holder, cause } = this.#options;
     this.#shortage?.[Symbol.dispose]();
     this.#shortage = this.#shortage === undefined ? new Shortage(rented, { cause, holder }) : undefined;
+    for (const { text, copy } of this.#model.files.values()) if (copy === "due") this.#shortage?.withhold(text);
     if (this.#has("disk")) {
       for (const [name, { text }] of this.#model.trash) this.#model.trash.set(name, { text, copy: "either" });
     }

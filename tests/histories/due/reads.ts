@@ -91,8 +91,9 @@ async function readFile(
   if (file === undefined) {
     return status === 404 ? [] : [[status < 300 ? "current" : "unaffected", `${what}, and there is no such file`]];
   }
-  if (status < 300 && way.startsWith("GET") && text !== file.text) {
-    return [["current", `${what} with ${labelsIn(text)} instead of ${labelsIn(file.text)}`]];
+  // A server may send the newest content of a due file, if that is left on its disk.
+  if (status < 300 && way.startsWith("GET")) {
+    return text === file.text ? [] : [["current", `${what} with ${labelsIn(text)} instead of ${labelsIn(file.text)}`]];
   }
   if (status === 404) return [["current", what]];
   return judge(status, { outcome: model.outcomeFor([[name, file]]), rule: "dueCopies", what });
