@@ -270,6 +270,7 @@ export class Process implements Endpoint {
     const { world, server } = this.#options;
     const knew = {
       stamp: server.disk.look(ask.item)?.stamp,
+      dueStamp: this.findDue(ask.item)?.stamp,
       live: new Set(this.members.filter(isLive).map(({ id }) => id)),
       clockError: server.wall.error(world.now),
     };

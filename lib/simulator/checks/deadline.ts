@@ -166,6 +166,13 @@ const clockMsMax = 66_000;
 /** How long a server may take until it knows the clocks of the others, in milliseconds. */
 const clockNoticeMs = 10_000;
 
+/** Whether a GET has asked for a due file, and no other live member has stored that record or a newer one. */
+function isDueAndOutOfReach({ servers }: World, { ask, knew: { dueStamp }, process }: Answering): boolean {
+  if (ask.type !== "GET" || dueStamp === undefined) return false;
+  const others = process.members.filter((member) => isLive(member) && member.id !== process.id).map(({ id }) => id);
+  return !servers.some(({ disk }) => others.includes(disk.id) && (disk.look(ask.item)?.stamp ?? "") >= dueStamp);
+}
+
 /** Throws a `SimulationFailure` if an answer is late, or an unexpected error. */
 export function assertService(world: World, server: Server, answering: Answering): void {
   const { ask, askedAt, answer, knew, process } = answering;
@@ -186,7 +193,8 @@ export function assertService(world: World, server: Server, answering: Answering
   const hasEnough = world.minCopies === 1;
   // All other servers that have the damaged file may have died.
   const isDamaged = server.disk.damaged.has(ask.item);
-  const isRefused = answer.status === 503 && (!process.isAlive || !hasEnough || world.isMistimed || isDamaged);
+  const isRefused = answer.status === 503 &&
+    (!process.isAlive || !hasEnough || world.isMistimed || isDamaged || isDueAndOutOfReach(world, answering));
   // If a server has died or joined, it may have replaced the record before: the outcome is unknown.
   const isContested = "replaces" in ask && (joined > 0 || world.previouslyDisturbedAt >= askedAt - joinMsMax);
   const isUnknown = answer.status === 504 && (!hasEnough || isContested);

@@ -27,6 +27,8 @@ import type { World } from "../world.ts";
 export interface Knowledge {
   /** The stamp of its record of the requested name. */
   readonly stamp: Stamp | undefined;
+  /** The stamp of its due record of that name. */
+  readonly dueStamp: Stamp | undefined;
   /** The members that it considered live. */
   readonly live: ReadonlySet<MemberId>;
   /** How wrong its wall clock was, in milliseconds. */
