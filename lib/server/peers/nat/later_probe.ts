@@ -1,5 +1,6 @@
 /**
- * The probe of a member that is hidden: finds out whether it still has to be, as a firewall may have been opened.
+ * The probe of a member that is hidden: checks whether the other servers can connect to it now, as its firewall may
+ * have been opened.
  *
  * It runs while the server works as a hidden one. A router drops the connections of a probe, so a start that waited for
  * them would take seconds longer.
@@ -8,11 +9,12 @@ import { addAbortListener } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import type { FrameConnection } from "../../../protocol/wire/connection.ts";
 import { isAsReachable } from "../../../protocol/wire/entrances.ts";
-import { makeTicket, receiveLineAnswer, sendLineMessage } from "../../../protocol/wire/line_messages.ts";
+import { makeTicket } from "../../../protocol/wire/line_messages.ts";
 import { type Address, isHidden, localAddressOf } from "../../../ring/address.ts";
 import type { Member, MemberId } from "../../../ring/membership/member.ts";
 import { logger } from "../../../runtime/log.ts";
 import { askOn, type Dialler } from "../dialler.ts";
+import { askToConnect } from "./probe.ts";
 import { type Switchboard, ticketMs } from "./switchboard.ts";
 
 /** How long the probe waits for members that do not answer, in milliseconds. They may be starting, too. */
@@ -71,13 +73,8 @@ async function ask(
     if (status?.type !== "STATUS" || status.id !== id || status.members.length === 0) return "unknown";
     const ticket = makeTicket();
     const arrived = switchboard.expectProbe(ticket, end.signal);
-    sendLineMessage(connection, { type: "REACH", address: localAddressOf(self.address), ticket });
-    connection.expectAnswer();
-    const reach = await receiveLineAnswer(connection);
-    // In the network of that member, another machine may have the same address.
-    const isReached = reach.type === "REACH" && reach.isAccepted &&
-      await Promise.race([arrived, delay(ticketMs, false, { signal: end.signal })]);
-    if (isReached) return status.members;
+    const reach = await askToConnect(connection, { address: localAddressOf(self.address), ticket, arrived });
+    if (reach === "reachable") return status.members;
     log.debug(() => `${address} cannot connect to this server`);
     return "unreached";
   } catch (error) {
