@@ -69,7 +69,8 @@ function confirmCutOff(context: CommandContext, { status, yes }: { status: Statu
   if (reachableAddresses(others).some((address) => isAsReachable(address, status.address))) return;
   context.warn(
     `This is the last server that hidden servers can connect to: ${hidden.map(nameOf).join(", ")}. Without it, they ` +
-      "are cut off from other networks. If one of them accepts connections by now, restart it first: it then stops hiding",
+      "are cut off from other networks. If you have opened the firewall of one of them, restart that server first: it " +
+      "then stops hiding",
   );
   if (declines("Stop it all the same?", { yes })) throw new LocalError("Nothing was stopped");
 }
