@@ -178,6 +178,7 @@ await loadPart({
   "tests/runtime/pool_test.ts": () => import("../runtime/pool_test.ts"),
   "tests/runtime/seen_keys_test.ts": () => import("../runtime/seen_keys_test.ts"),
   "tests/runtime/shared_timer_test.ts": () => import("../runtime/shared_timer_test.ts"),
+  "tests/runtime/system/sqlite_test.ts": () => import("../runtime/system/sqlite_test.ts"),
   "tests/runtime/system/windows_test.ts": () => import("../runtime/system/windows_test.ts"),
   "tests/runtime/turn_test.ts": () => import("../runtime/turn_test.ts"),
   "tests/runtime/visitors_test.ts": () => import("../runtime/visitors_test.ts"),

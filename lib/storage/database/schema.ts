@@ -7,7 +7,8 @@
  *
  * Source: SQLite, "Write-Ahead Logging" and "Pragma statements".
  */
-import { DatabaseSync, type StatementSync } from "node:sqlite";
+import type { DatabaseSync, StatementSync } from "node:sqlite";
+import { openSqlite } from "../../runtime/system/sqlite.ts";
 import { listOf, objectOf, readCount, readId, readStamp } from "../../protocol/field.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type Member, type MemberId, membersMax, memberStatuses } from "../../ring/membership/member.ts";
@@ -164,7 +165,7 @@ export function openDatabase(path: string, { pagesMax, isNew = true }: DatabaseO
     // SQLite would delete the log if it opened this database, and with it the newest files.
     throw new StoreDamagedError(`The database "${path}" is damaged: it ends after ${size} bytes`);
   }
-  const database = new DatabaseSync(path);
+  const database = openSqlite(path);
   held.defer(() => database.close());
   configure(database, path);
   if (pagesMax !== undefined) database.exec(`PRAGMA max_page_count = ${pagesMax}`);
@@ -235,7 +236,7 @@ const namesQuery = `
 function hasTables(database: DatabaseSync): boolean {
   const own = database.prepare(namesQuery).get()?.names;
   if (own === null) return false;
-  using model = new DatabaseSync(":memory:");
+  using model = openSqlite(":memory:");
   model.exec(schema);
   return own === model.prepare(namesQuery).get()?.names;
 }

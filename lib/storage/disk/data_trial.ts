@@ -5,7 +5,7 @@
  * A running server keeps its database locked, so the files are copied. The copy is consistent if, during the copy, no
  * page was written to the database file, and SQLite did not restart the log.
  */
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../runtime/system/sqlite.ts";
 import { ifFound, isDataDirectory } from "../system/data_directory.ts";
 import { freeBytes, reserveBytes } from "../space/disk_space.ts";
 import { openDiskStore } from "./open_disk_store.ts";
@@ -180,7 +180,7 @@ function stateOf(directory: string): string {
 }
 
 function formatIn(directory: string): number {
-  const database = new DatabaseSync(`${directory}/ring.db`, { readOnly: true });
+  const database = openSqlite(`${directory}/ring.db`, { readOnly: true });
   try {
     return integerOf(database.prepare("PRAGMA user_version").get(), "user_version");
   } finally {

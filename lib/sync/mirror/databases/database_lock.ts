@@ -5,7 +5,7 @@
  * The question goes to a hard link in another folder. There SQLite finds no log to apply, and so changes no byte. A
  * program that opens the database in these milliseconds is told that it is busy.
  */
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../../runtime/system/sqlite.ts";
 import { removeIfExists } from "../../folder/write_file.ts";
 
 /** `link` is a free path on the same disk. The database gets a new change time. */
@@ -14,7 +14,7 @@ export function askLock(path: string, link: string): "locked" | "free" | "unknow
     Deno.linkSync(path, link);
     // SQLite would open a protected file only for reading, and then take no lock.
     Deno.openSync(link, { write: true }).close();
-    using database = new DatabaseSync(link);
+    using database = openSqlite(link);
     database.exec("PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE; ROLLBACK");
     return "free";
   } catch (error) {

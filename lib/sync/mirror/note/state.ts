@@ -7,7 +7,8 @@
  *
  * Only unsaved changes are in memory: a mirror at rest needs no memory for its files.
  */
-import { DatabaseSync, type SQLOutputValue, type StatementSync } from "node:sqlite";
+import type { DatabaseSync, SQLOutputValue, StatementSync } from "node:sqlite";
+import { openSqlite } from "../../../runtime/system/sqlite.ts";
 import { foldersOf } from "../../../protocol/records/name.ts";
 import type { Series } from "../../../protocol/requests.ts";
 import type { Stamp } from "../../../ring/stamp.ts";
@@ -153,7 +154,7 @@ export class MirrorState {
     this.wasInterrupted = path !== ":memory:" && ifFound(() => Deno.statSync(`${path}-wal`)) !== undefined;
     const { birthtime, mtime } = ifFound(() => Deno.statSync(path)) ?? {};
     this.hasCopiedDate = (birthtime ?? -Infinity) > (mtime ?? Infinity);
-    const database = this.#database = new DatabaseSync(path);
+    const database = this.#database = openSqlite(path);
     // A row with an empty hash is that of a deleted file. Older releases cannot write `files` if it has more columns.
     database.exec(`
       PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;

@@ -6,7 +6,7 @@
  * 2. Otherwise a backup was restored, or `.ring` was deleted. The mirror begins a new state, for the same place and
  *    ring. Without the old one, all files are doubted (`evidence.ts`).
  */
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../../runtime/system/sqlite.ts";
 import { realPath } from "../../../runtime/system/files.ts";
 import { ifFound } from "../../../storage/system/data_directory.ts";
 import { WatchedTree } from "../../folder/watched_tree.ts";
@@ -132,7 +132,7 @@ function findDamage(folder: string): { readonly place?: MirroredPlace | undefine
   try {
     dropForeignLog(folder, path);
     for (const ending of endings) ifFound(() => Deno.copyFileSync(path + ending, copy + ending));
-    using database = new DatabaseSync(copy);
+    using database = openSqlite(copy);
     // Without this, SQLite would need a file for shared memory.
     database.exec("PRAGMA locking_mode = EXCLUSIVE");
     const fact = database.prepare("SELECT value FROM facts WHERE name = ?");
