@@ -2,6 +2,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { gunzipSync } from "node:zlib";
 import type { StatusAnswer } from "../../../lib/protocol/requests.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { eventually } from "../../support/eventually.ts";
 import { needs } from "../../support/permission.ts";
 import type { FakeBackend } from "../fake_backend.ts";
 import { openSite } from "../open_site.ts";
@@ -161,7 +162,6 @@ Deno.test({
     assertEquals(samples.get('ring_http_request_duration_seconds_bucket{le="+Inf"}'), 3);
     assertEquals(samples.get('ring_check_duration_seconds_bucket{le="0.001"}'), 0);
     assertEquals(samples.get('ring_check_duration_seconds_bucket{le="0.0025"}'), 1);
-    assertEquals(samples.get("ring_http_connections"), 1);
     assertEquals(samples.get('ring_members{status="alive"}'), 1);
     assertEquals(samples.get('ring_members{status="dead"}'), 1);
     assertEquals([samples.get("ring_files"), samples.get("ring_stored_bytes")], [2, 6]);
@@ -172,6 +172,10 @@ Deno.test({
       assert(samples.has(name), name);
     }
     assertStringIncludes(answer.text, "# TYPE ring_check_duration_seconds histogram\n");
+    // The connection of the previous request may still be closing.
+    const countConnections = async () =>
+      parseMetrics((await site.ask("/_ring/metrics")).text).get("ring_http_connections");
+    await eventually(async () => await countConnections() === 1, { what: "a single connection" });
   },
 });
 
