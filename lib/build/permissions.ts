@@ -5,13 +5,14 @@
  * - Files: all, as users keep their files anywhere. A server gives up all but its data when it starts
  *   (`lib/cli/server/sandbox.ts`). For that, the permission must be for the root directory, and not unlimited.
  * - System: the free space of a disk, the size of the memory, the name and the addresses of the machine, and the
- *   number of the user.
+ *   number of the user. The compiled file may also ask for the user's home folder.
  *
  * Foreign functions and importing remote code are never allowed. A missing permission is an error, not a prompt.
  */
 import { deniedHosts, HostListError, parseHostList, privateHosts } from "../cli/start/hosts.ts";
 import { type BuiltReach, socketsFor } from "../cli/start/reach.ts";
 import { flagsFor } from "../cli/start/start.ts";
+import { proxyVariables } from "../runtime/proxy_variables.ts";
 import { type System, system } from "../runtime/system/system.ts";
 import { BuildError } from "./run_deno.ts";
 
@@ -50,18 +51,19 @@ export const heapFlags: readonly string[] = [
  */
 export const commonFlags: readonly string[] = commonFlagsOn(system);
 
-function commonFlagsOn({ fileRoots, variables }: System): readonly string[] {
+/** Without a start script, the program needs more permissions: it prepares its environment itself (`start.ts`). */
+function commonFlagsOn({ fileRoots, variables }: System, { hasStartScript = true } = {}): readonly string[] {
   return [
     `--deny-net=${deniedHosts.join(",")}`,
-    `--allow-env=${[...envNames, ...variables].join(",")}`,
+    `--allow-env=${[...envNames, ...variables, ...hasStartScript ? [] : proxyVariables].join(",")}`,
     // All other variables count as not set. Only then can a server list its variables, to find misspelt ones.
     "--ignore-env",
     `--allow-read=${fileRoots.join(",")}`,
     `--allow-write=${fileRoots.join(",")}`,
-    "--allow-sys=statfs,hostname,systemMemoryInfo,networkInterfaces,uid",
+    `--allow-sys=statfs,hostname,systemMemoryInfo,networkInterfaces,uid${hasStartScript ? "" : ",homedir"}`,
     // For datagrams to systemd.
     "--unstable-net",
-    // For HTTP/2: `Deno.serve` prints a warning without it.
+    // For HTTP/2. The compiled file ignores it (`lib/web/http2/abort_warning.ts`).
     "--unstable-no-legacy-abort",
     "--no-remote",
     "--no-prompt",
@@ -84,9 +86,10 @@ export function runtimeFlags(extraHosts: readonly string[] = []): readonly strin
  * They also suit `deno run start.js` on a system without a start script.
  */
 export function compiledFlags({ hosts, isFixed }: BuiltReach, target: System = system): readonly string[] {
-  if (isFixed) return runtimeFlags([...hosts, ...socketsFor("/run/systemd/notify")]);
-  const widest = flagsFor({ hosts: "all", runsPrograms: true });
-  return [...widest, ...commonFlagsOn(target), "--unstable-worker-options"];
+  const common = commonFlagsOn(target, { hasStartScript: false });
+  if (!isFixed) return [...flagsFor({ hosts: "all", runsPrograms: true }), ...common, "--unstable-worker-options"];
+  const fixed = [...privateHosts, ...hosts, ...socketsFor("/run/systemd/notify")];
+  return [...flagsFor({ hosts: fixed, runsPrograms: false }), ...common];
 }
 
 /**

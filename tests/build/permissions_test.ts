@@ -26,5 +26,14 @@ Deno.test("runtimeFlags() grants neither running programs nor foreign functions"
 Deno.test("a fixed build stores only its list of hosts, and no permission to run programs", () => {
   const [net, ...others] = compiledFlags({ hosts: ["example.com"], isFixed: true });
   assertEquals(net, `--allow-net=${privateHosts.join(",")},example.com,unix:/run/systemd/notify,unix:/tmp/ring-notify`);
-  assertEquals(others, runtimeFlags().slice(1));
+  const common = compiledFlags({ hosts: [], isFixed: false }).filter((flag) => !/^--allow-(net|run)|worker/.test(flag));
+  assertEquals(others, common);
+});
+
+Deno.test("only the compiled file may also read the proxy variables, and ask for the home folder", () => {
+  const grantsIn = (flags: readonly string[]) =>
+    new Set(flags.filter((flag) => /^--allow-(env|sys)=/.test(flag)).flatMap((flag) => flag.split(/[=,]/)));
+  const more = grantsIn(compiledFlags({ hosts: [], isFixed: true })).difference(grantsIn(runtimeFlags()));
+  const proxies = ["ALL_PROXY", "HTTPS_PROXY", "HTTP_PROXY", "all_proxy", "http_proxy", "https_proxy"];
+  assertEquals(more, new Set([...proxies, "homedir"]));
 });

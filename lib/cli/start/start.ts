@@ -10,6 +10,7 @@
  *    again in a worker that has only the list (`worker.ts`). The worker costs about 10 MB.
  */
 import { ignoring } from "../../runtime/errors.ts";
+import { proxyVariables } from "../../runtime/proxy_variables.ts";
 import { HostListError } from "./hosts.ts";
 import { type BuiltReach, type Reach, reachOf, type Surroundings } from "./reach.ts";
 import { type CodeCache, runScript } from "./script.ts";
@@ -53,6 +54,7 @@ export async function start(url: string, { form, ...built }: BuiltReach & { form
     // Ends 3 ms sooner than a return.
     Deno.exit();
   }
+  if (form === "module" && !isWorker()) await prepareEnvironment(built);
   if (isWorker()) {
     connectToMainThread();
   } else if (isGranted("net") || isGranted("run")) {
@@ -65,6 +67,18 @@ export async function start(url: string, { form, ...built }: BuiltReach & { form
   const bundle = new URL(bundleFor(Deno.args), url);
   const program: Program = form === "module" ? await import(bundle.href) : loadScript(bundle);
   await program.runProcess();
+}
+
+/** Prepares the variables of the compiled file. The other forms have a start script for that (`lib/build/run.sh`). */
+async function prepareEnvironment({ isFixed }: BuiltReach): Promise<void> {
+  // Deno does not check a proxy against the list of hosts.
+  if (isFixed) proxyVariables.forEach((name) => Deno.env.delete(name));
+  // A unit of systemd without `User=` has no HOME, and would miss the rings that root has joined.
+  if (Deno.env.get("HOME") || Deno.build.os === "windows") return;
+  const { homedir } = await import("node:os");
+  // A container may run as a user that the system does not know.
+  const home = ignoring(unreadable, homedir);
+  if (home) Deno.env.set("HOME", home);
 }
 
 /** Loads a bundle. Ends the process if the file is damaged: the start script checks only its size. */

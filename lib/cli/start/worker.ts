@@ -27,7 +27,7 @@ export function isWorker(): boolean {
 /** Starts the module at `url` in a worker, with these hosts and all other permissions of the process. */
 export function startWorker(url: string, hosts: readonly string[]): void {
   const permissions: Deno.PermissionOptionsObject = {
-    net: [...hosts],
+    net: hosts.filter((host) => !isDenied(host)),
     env: "inherit",
     read: "inherit",
     write: "inherit",
@@ -39,6 +39,12 @@ export function startWorker(url: string, hosts: readonly string[]): void {
   // A command always calls `exit`. If the worker ends in another way, the command has failed.
   Deno.exitCode = 1;
   worker.onmessage = ({ data }: MessageEvent<Call>) => handleCall(data);
+}
+
+/** Whether `--deny-net` covers a host. Deno refuses to start a worker whose list has such a host. */
+function isDenied(host: string): boolean {
+  // A query cannot have a wildcard.
+  return !host.startsWith("*") && Deno.permissions.querySync({ name: "net", host }).state === "denied";
 }
 
 function handleCall({ name, argument, answer }: Call): void {

@@ -5,7 +5,7 @@ const needed = "2.9.6";
 /** A sentence if this version is too old. */
 export function refusalOf(version: string): string | undefined {
   if (version.localeCompare(needed, "en", { numeric: true }) >= 0) return undefined;
-  return `ring needs Deno ${needed} or later, and this is ${version}. Type npx -y deno@${needed} in place of deno`;
+  return `ring needs Deno ${needed} or later, and this is ${version}. Run npx -y deno@${needed} instead of deno`;
 }
 
 /** Ends the process if its Deno is too old. */
