@@ -16,7 +16,7 @@ import { messageOf } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
 import { refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import { every } from "../../runtime/shared_timer.ts";
-import type { Admission } from "../../status/traffic/admission.ts";
+import { type Admission, shortageWarning } from "../../status/traffic/admission.ts";
 import type { BegunConnection } from "../../web/http/stream_socket.ts";
 import { ServerError, type ServerOptions } from "../options.ts";
 import { Session, type SessionOptions } from "./session.ts";
@@ -182,9 +182,7 @@ export class RingPort {
     const { size } = this.#sessions;
     const limit = admission.noteShortage();
     if (limit !== undefined) {
-      log.warn(
-        `Too many open files with ${size} connections to the ring's port: ` + `at most ${limit} for ten minutes`,
-      );
+      log.warn(shortageWarning(`${size} connections to the ring's port`, limit));
     }
     onShortage();
     let hasClosed = false;

@@ -10,6 +10,12 @@ export const connectionsDefault = 2048;
 /** The limit is never lower than this, even when the process has too many open files. */
 export const connectionsMin = 16;
 
+/** The warning for a lower limit. `connections` describes the open ones. */
+export function shortageWarning(connections: string, limit: number): string {
+  return `Too many open files with ${connections}: at most ${limit} for ten minutes. To allow more, ` +
+    "run `ulimit -n 65536` before you start the server, or set LimitNOFILE=65536 in its systemd unit";
+}
+
 /** How long the limit stays lower after the process had too many open files, in milliseconds. */
 export const shortageMs = 10 * 60 * 1000;
 

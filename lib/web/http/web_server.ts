@@ -12,11 +12,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { ReplyFields } from "../../files/problem.ts";
 import { isPlainBuild, refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import { Traffic } from "../../status/traffic/activity.ts";
-import { Admission } from "../../status/traffic/admission.ts";
+import { Admission, shortageWarning } from "../../status/traffic/admission.ts";
 import { logger } from "../../runtime/log.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import { every } from "../../runtime/shared_timer.ts";
 import { expectVisitor, forgetVisitors } from "../../runtime/turn.ts";
+import { muteAbortWarning } from "../http2/abort_warning.ts";
 import { Budget, type Http2Limits } from "../http2/budget.ts";
 import { Http2Connection } from "../http2/connection.ts";
 import type { AccessLog } from "./access_log.ts";
@@ -161,6 +162,7 @@ export class WebServer {
     if (options.isProvisional) this.#certified = Promise.withResolvers();
     void this.#certified?.promise.then(() => this.#certified = undefined);
     this.#budget = options.http2 && new Budget(options.http2);
+    if (options.http2) muteAbortWarning();
     this.#secureContext = credentials && contextOf(credentials);
     const fields = credentials === undefined || hsts === undefined
       ? plainFields
@@ -379,7 +381,7 @@ export class WebServer {
     this.#connectionsMost = 0;
     const limit = this.#admission.noteShortage(most);
     if (limit === undefined) return;
-    log.warn(`Too many open files with ${most} HTTP connections: at most ${limit} for ten minutes`);
+    log.warn(shortageWarning(`${most} HTTP connections`, limit));
     for (const connection of this.#connections.values()) {
       if (!connection.isBusy) connection.close();
     }
