@@ -13,7 +13,7 @@ import type { BodyReader, ThumbnailSize } from "../../storage/store.ts";
 import { StatusError } from "../problem.ts";
 import { animationBytes, formatOf, isAnimated, readRange } from "./format.ts";
 import { builtFiles } from "./thumbnail_program.ts";
-import type { Drawing } from "./thumbnail_worker.ts";
+import type { Drawing, Drawn } from "./thumbnail_worker.ts";
 
 /** How many thumbnails may wait. */
 export const waitingMax = 256;
@@ -61,6 +61,7 @@ export class ThumbnailMaker {
   #idle: ReturnType<typeof setTimeout> | undefined;
   #endedAt = -Infinity;
   #isClosed = false;
+  #hasReportedShortage = false;
 
   /**
    * Returns the thumbnail of a photo; an empty one if none can be made.
@@ -107,7 +108,10 @@ export class ThumbnailMaker {
     if (waitMs > 0) await delay(waitMs);
     const bytesMax = this.#running?.bytesMax ?? findSpace();
     // The file is in memory twice: here, and in the memory of WebAssembly.
-    if (bytesMax < photoBytes.min || photo.size > bytesMax / 3) return none;
+    if (bytesMax < photoBytes.min || photo.size > bytesMax / 3) {
+      this.#reportShortage(bytesMax);
+      return none;
+    }
     const bytes = await readRange(photo, { start: 0, end: photo.size });
     if (this.#isClosed) throw busy();
     const { worker } = this.#running ??= this.#startWorker(bytesMax);
@@ -124,9 +128,11 @@ export class ThumbnailMaker {
   #startWorker(bytesMax: number): Running {
     const url = builtFiles?.worker ?? new URL("thumbnail_worker.ts", import.meta.url);
     const worker = new Worker(url, { type: "module" });
-    worker.onmessage = ({ data }: MessageEvent<Uint8Array>) => {
+    worker.onmessage = ({ data }: MessageEvent<Drawn>) => {
       // A worker that has ended may have sent the thumbnail of another photo.
-      if (this.#running?.worker === worker) this.#drawn?.resolve(data);
+      if (this.#running?.worker !== worker) return;
+      if (data.thumbnail.length === 0 && data.lacksMemory) this.#reportShortage(bytesMax);
+      this.#drawn?.resolve(data.thumbnail);
     };
     worker.onerror = (event) => {
       // Otherwise the error would end the server.
@@ -134,8 +140,22 @@ export class ThumbnailMaker {
       log.warn(`Cannot make a small picture: ${event.message}`);
       if (this.#running?.worker === worker) this.#endWorker();
     };
-    const watch = setInterval(() => findBytesLeft() < 0 && this.#endWorker(), watchMs);
+    const watch = setInterval(() => {
+      if (findBytesLeft() >= 0) return;
+      if (this.#working !== undefined) this.#reportShortage(0);
+      this.#endWorker();
+    }, watchMs);
     return { worker, bytesMax, watch };
+  }
+
+  /** Logs the first thumbnail that does not fit into `bytesMax`, unless a larger machine would not help. */
+  #reportShortage(bytesMax: number): void {
+    if (this.#hasReportedShortage || bytesMax >= photoBytes.max) return;
+    this.#hasReportedShortage = true;
+    log.warn(
+      "Skipped a thumbnail, as this server has too little free memory: browsers load such photos in full. " +
+        "Give the server more memory. This is logged only once",
+    );
   }
 
   #endWorker(): void {

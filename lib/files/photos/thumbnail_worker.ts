@@ -32,6 +32,14 @@ export interface Drawing {
   readonly bytesMax: number;
 }
 
+/** The answer of the worker. */
+export interface Drawn {
+  /** Empty if none can be made. */
+  readonly thumbnail: Uint8Array;
+  /** Whether the decoder has asked for more memory than it may use. */
+  readonly lacksMemory: boolean;
+}
+
 /**
  * The edge of a square tile, and the longer edge of a picture for a screen, in pixels; and the most bytes of each. A
  * JPEG file is shrunk while it is read, which saves most of the time and the memory, but not below `readEdge`.
@@ -62,11 +70,14 @@ const decoders = {
 const wasmPageBytes = 65_536;
 
 let memoryBytesMax = 0;
+/** Whether memory was refused for the current photo. */
+let lacksMemory = false;
 let started: Promise<void> | undefined;
 
 addEventListener("message", async (event) => {
   const drawing: Drawing = (event as MessageEvent).data;
   memoryBytesMax = drawing.bytesMax;
+  lacksMemory = false;
   await (started ??= start());
   let thumbnail = new Uint8Array();
   try {
@@ -76,7 +87,7 @@ addEventListener("message", async (event) => {
   }
   // Frees the photo now: the garbage collector would wait for many more.
   drawing.bytes.buffer.transfer(0);
-  (self as unknown as MessagePort).postMessage(thumbnail, [thumbnail.buffer]);
+  (self as unknown as MessagePort).postMessage({ thumbnail, lacksMemory } satisfies Drawn, [thumbnail.buffer]);
 });
 
 async function start(): Promise<void> {
@@ -84,8 +95,9 @@ async function start(): Promise<void> {
   const { grow } = WebAssembly.Memory.prototype;
   WebAssembly.Memory.prototype.grow = function (pages) {
     const isAllowed = this.buffer.byteLength + pages * wasmPageBytes <= memoryBytesMax;
-    if (!isAllowed) throw new RangeError("The photo needs too much memory");
-    return grow.call(this, pages);
+    if (isAllowed) return grow.call(this, pages);
+    lacksMemory = true;
+    throw new RangeError("The photo needs too much memory");
   };
   // The decoders print their warnings, which are no news for the log of a server.
   console.log = console.error = console.warn = () => {};
