@@ -92,6 +92,8 @@ StateDirectory=ring
 CacheDirectory=ring
 LogsDirectory=ring
 Environment=XDG_CACHE_HOME=/var/cache XDG_CONFIG_HOME=/var/lib
+# Saves about 25 MiB: by default, glibc keeps freed memory for each thread.
+Environment=MALLOC_ARENA_MAX=1 MALLOC_TRIM_THRESHOLD_=131072
 WorkingDirectory=${serviceFolder}
 Restart=on-failure
 RestartSec=5
@@ -254,7 +256,7 @@ export function mirrorTemplateUnit(program: string): string {
     'typed=$(env printf %b "$2")',
     'pick() { for name in "$1" "$2" "$typed"; do [ -e "$0/$name/.ring/mirror.db" ] && return; done; }',
     waitScript('pick "$@"', {
-      awaited: "a mirror in $0/$typed (for another folder, type 'ring service mirror FOLDER')",
+      awaited: "a mirror in $0/$typed (for another folder, run 'ring service mirror FOLDER')",
       report: ["$typed", "$1"].map((name) => `"$3" mirror "$0/${name}" --report-missing`).join(" && "),
     }),
     'exec "$3" mirror "$0/$name"',

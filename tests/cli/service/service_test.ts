@@ -32,6 +32,12 @@ Deno.test("a service runs the server with the given flags, and absolute paths of
   assertStringIncludes(fromEnvironment, "server --secret-file /etc/ring.secret\n");
 });
 
+Deno.test("a unit sets the allocator as the start script does, which the compiled file lacks", needs("read"), () => {
+  const script = Deno.readTextFileSync(new URL("../../../lib/build/run.sh", import.meta.url));
+  const [, settings] = /export (MALLOC_.*)/.exec(script) ?? [];
+  assertStringIncludes(unitOf([]), `\nEnvironment=${settings}\n`);
+});
+
 Deno.test({
   name: "privatePartOf() finds the folder that other users, such as a service, may not enter",
   ...needs("read", "write"),
