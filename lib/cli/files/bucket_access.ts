@@ -6,7 +6,7 @@ import type { BucketLocation, MountCredentials } from "../../protocol/internal_f
 import { readVariable } from "../../runtime/permissions.ts";
 import { askLine, mayAsk } from "../../runtime/question.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
-import { LocalError } from "../../sync/local_error.ts";
+import { interruptedExitCode, LocalError } from "../../sync/local_error.ts";
 import { printNote } from "../output.ts";
 
 export const accessKeyVariable = "AWS_ACCESS_KEY_ID";
@@ -60,15 +60,25 @@ async function askForKey(): Promise<MountCredentials> {
   const accessKey = mayAsk() ? askLine("Access key of the bucket:")?.trim() : "";
   const secretKey = accessKey ? await readWithoutEcho("Secret key of the bucket: ") : "";
   if (accessKey && secretKey) return { accessKey, secretKey };
-  throw new LocalError(`The key of the bucket is missing: put it into $${accessKeyVariable} and $${secretKeyVariable}`);
+  throw new LocalError(`The key of the bucket is missing: set $${accessKeyVariable} and $${secretKeyVariable}`);
 }
 
 /** Reads a line from the terminal without showing it. */
 async function readWithoutEcho(question: string): Promise<string> {
   const encoder = new TextEncoder();
-  await Deno.stderr.write(encoder.encode(question));
+  const restore = () => {
+    Deno.stdin.setRaw(false);
+    Deno.stderr.writeSync(encoder.encode("\n"));
+  };
+  // Without a listener, Ctrl-C would end the process while the echo is off.
+  const interrupt = () => {
+    restore();
+    Deno.exit(interruptedExitCode);
+  };
+  Deno.addSignalListener("SIGINT", interrupt);
   Deno.stdin.setRaw(true, { cbreak: true });
   try {
+    await Deno.stderr.write(encoder.encode(question));
     let text = "";
     for await (const chunk of Deno.stdin.readable.values({ preventCancel: true })) {
       for (const character of new TextDecoder().decode(chunk)) {
@@ -78,7 +88,7 @@ async function readWithoutEcho(question: string): Promise<string> {
     }
     return text.trim();
   } finally {
-    Deno.stdin.setRaw(false);
-    await Deno.stderr.write(encoder.encode("\n"));
+    restore();
+    Deno.removeSignalListener("SIGINT", interrupt);
   }
 }
