@@ -1,18 +1,15 @@
 /**
- * The file that `deno compile` makes, which has no start script. If Deno's runtime cannot be downloaded, `deno run`
- * starts the same files with the flags that `deno compile` would store.
+ * The file that `deno compile` makes, which has no start script.
  *
  * All commands run in a separate network, which has each address that the test names, and no route to other machines.
  */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { buildCompiled } from "../../../lib/build/executable.ts";
-import { compiledFlags, isolationFlags } from "../../../lib/build/permissions.ts";
-import { makeProgramFiles, writeProgramFiles } from "../../../lib/build/program_files.ts";
 import { tryRing } from "../../../lib/build/trial.ts";
 import { eventually } from "../../support/eventually.ts";
 import { needsOwnNetwork, OwnNetwork } from "../../support/own_network.ts";
-import { type Machine, type RunOptions, waitForRing } from "../ring_process.ts";
+import { type RunOptions, waitForRing } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
+import { buildCompiledForm } from "./compiled_form.ts";
 
 const [privateIp, publicIp, metadataIp] = ["10.77.0.1", "203.0.113.7", "169.254.169.254"];
 const hostsFile = `${privateIp} nas.local\n${publicIp} hook.example\n${metadataIp} meta.example\n`;
@@ -22,7 +19,7 @@ const listener = `const server = Deno.listen({ hostname: "${publicIp}", port: 90
 for await (const connection of server) { console.log("connected"); connection.close(); }`;
 
 testOnMachine("the compiled form is the same program as the others", async (machine, t) => {
-  const compiled = await compiledCommand(machine);
+  const { command: compiled } = await buildCompiledForm(machine);
   await t.step("it passes the trial of the build: a server, a file, a small picture and the page", async () => {
     assertEquals(await tryRing(compiled), undefined);
   });
@@ -94,17 +91,3 @@ testOnMachine("the compiled form is the same program as the others", async (mach
     assertStringIncludes(upgraded.stdout, "ring 9 opens the data", upgraded.stderr);
   });
 }, await needsOwnNetwork());
-
-/** Builds the compiled form, and returns the command that starts it. */
-async function compiledCommand(machine: Machine): Promise<readonly string[]> {
-  const built = { hosts: [], isFixed: false };
-  const flags = compiledFlags(built);
-  const files = await makeProgramFiles(built, "module");
-  const output = machine.path("ring");
-  const untried = () => Promise.resolve(undefined);
-  const reason = await buildCompiled({ files, output, flags, tryRing: untried });
-  if (reason === undefined) return [output];
-  console.info(`The compiled form is played with deno run. ${reason}.`);
-  await writeProgramFiles(files, machine.path("program"));
-  return [Deno.execPath(), "run", ...flags, ...isolationFlags, machine.path("program/start.js")];
-}
