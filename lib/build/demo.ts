@@ -54,7 +54,7 @@ async function showRing(demo: Demo): Promise<void> {
   for (const { server } of [first, second, third]) {
     indent(await server.waitForLine(ringOf(3), ringMsMax));
   }
-  say(`The status page at ${first.web}_ring/ shows the ring while it runs.`);
+  say(`The web UI at ${first.web}_ring/ shows the ring while it runs.`);
 
   say("Upload a folder to the first server.");
   await runClient(["--port", first.port, "--put", sampleFiles]);
@@ -79,7 +79,7 @@ async function showRing(demo: Demo): Promise<void> {
   await getSame(demo, first, "images/ring.png");
   await getSame(demo, third, "index.html");
   if (Deno.stdin.isTerminal() && Deno.stdout.isTerminal()) {
-    say("The demo is over. The ring runs until you press Ctrl-C. Open its status page in a browser:");
+    say("The demo is over. The ring runs until you press Ctrl-C. Open its web UI in a browser:");
     indent(`${first.web}_ring/`);
     demo.isOver = true;
     return await demo.interrupted;
@@ -92,7 +92,7 @@ async function showRing(demo: Demo): Promise<void> {
       throw new BuildError(`A server did not stop normally: its exit code is ${code}.`);
     }
   }
-  say("The demo is over. Try it yourself: run ./ring server, and open its status page in a browser:");
+  say("The demo is over. Try it yourself: run ./ring server, and open its web UI in a browser:");
   indent(`${first.web}_ring/`);
 }
 

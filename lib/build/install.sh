@@ -73,5 +73,5 @@ if grep -q '  ring\.1$' "$new/SHA256SUMS"; then
 fi
 echo "Installed $version as $bin/ring."
 case :$PATH: in *":$bin:"*) ;; *) echo "Add $bin to your PATH." ;; esac
-echo "On the first machine, type: ring server --ip ADDRESS --site www/"
+echo "On the first machine, run: ring server --ip ADDRESS --site www/"
 echo "It prints the command for the others: ring server --join INVITATION"

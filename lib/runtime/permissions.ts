@@ -17,7 +17,7 @@ export function readVariable(variable: string): string | undefined {
  */
 export const isPlainBuild: boolean = Deno.build.standalone && bundleUrl === undefined;
 
-/** Says that a plain build lacks a part, such as "the page", and how to get it. */
+/** Says that a plain build lacks a part, such as "the web UI", and how to get it. */
 export function fullBuildText(part: string): string {
   return `This build of ring lacks ${part}; build it with \`deno task compile\``;
 }
