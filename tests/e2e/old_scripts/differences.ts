@@ -1,8 +1,8 @@
 /** The table of all known differences between the releases since 0.9.0 and today's program. Any other one fails. */
 import type { Facts } from "./facts.ts";
 
-/** The commits of 0.9.0, 0.10.0, 1.0.0, 1.1.0 and 1.2.0. */
-export const lastReleases = ["31be1fd9", "bc8057f2", "c5a9f00d", "95fd062a", "bf8c8f81"] as const;
+/** The commits of 0.9.0, 0.10.0, 1.0.0, 1.1.0, 1.2.0 and 1.3.0. */
+export const lastReleases = ["31be1fd9", "bc8057f2", "c5a9f00d", "95fd062a", "bf8c8f81", "068f894a"] as const;
 
 export type LastRelease = typeof lastReleases[number];
 
@@ -23,7 +23,7 @@ interface Difference {
   readonly patch?: Patch;
 }
 
-const [v09, v010, v10, v11, v12] = lastReleases;
+const [v09, v010, v10, v11, v12, v13] = lastReleases;
 
 export const differences: readonly Difference[] = [
   { release: v09, reason: "releases disagree", what: "`connect({ secret })` and `list(null)` throw a `TypeError`" },
@@ -125,4 +125,12 @@ export const differences: readonly Difference[] = [
   { release: v12, reason: "leak", what: "A password below a path that ends with a colon" },
   { release: v12, reason: "leak", what: "`ring sync` does not publish `_worker.js`" },
   { release: v12, reason: "releases disagree", what: "With `--json`, a terminal gets questions again" },
+  { release: v13, reason: "wrong result", what: "`ring sync` of a site changes nothing if it cannot read a file" },
+  { release: v13, reason: "wrong result", what: "after a later deploy, or if versions are evicted" },
+  { release: v13, reason: "wrong result", what: "A preview answers 410 once a file" },
+  { release: v13, reason: "wrong result", what: "answer plain HTTP with 200 or 503" },
+  { release: v13, reason: "wrong result", what: "answers 503 for it, and `ring get` exits with 5" },
+  { release: v13, reason: "wrong result", what: "An undo without an ID used to revert an earlier command" },
+  { release: v13, reason: "leak", what: "A stored `_headers` of more than 1 MiB cannot be deleted" },
+  { release: v13, reason: "leak", what: "ignores proxy variables after `task compile --fixed`" },
 ];

@@ -93,6 +93,7 @@ export const oldTests: Readonly<Record<LastRelease, OldTests>> = {
   },
   "95fd062a": since110,
   "bf8c8f81": since110,
+  "068f894a": since110,
 };
 
 /** The files that old tests import, and that have moved: their paths below `tests/`, then and today. */

@@ -294,4 +294,5 @@ export const scenes = {
   "c5a9f00d": of100,
   "95fd062a": of110,
   "bf8c8f81": of120,
+  "068f894a": of120,
 } as const;

@@ -29,6 +29,7 @@ export const releases = [
   "c5a9f00d",
   "95fd062a",
   "bf8c8f81",
+  "068f894a",
 ] as const;
 
 /** The releases that have mirrors, and a household in their archive. */
@@ -40,6 +41,7 @@ export const releasesWithHousehold: readonly Release[] = [
   "c5a9f00d",
   "95fd062a",
   "bf8c8f81",
+  "068f894a",
 ];
 
 /** The releases that change files one by one, so that a ring with one of them cannot undo a command. */
