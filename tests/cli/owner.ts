@@ -82,7 +82,7 @@ export class Owner {
 
   /** Runs a command, such as `sync ~/site/`. */
   async run(line: string): Promise<Outcome & { readonly exitCode: ExitCode; readonly output: string }> {
-    const call = await parseRun(this.#wordsOf(line));
+    const call = await parseRun(this.wordsOf(line));
     const context = this.#contextOf(call.settings);
     const { exitCode = 0, ...outcome } = await perform(call, context);
     // The ID of the next command has to be a later one.
@@ -93,7 +93,7 @@ export class Owner {
 
   /** Starts `ring mirror` with these words, and waits for its first comparison. */
   async mirror(line: string, options: MirrorOptions = {}): Promise<RunningMirror> {
-    const { flags, settings } = parseMirror(this.#wordsOf(line));
+    const { flags, settings } = parseMirror(this.wordsOf(line));
     const context = this.#contextOf(settings);
     const end = new AbortController();
     const { ended: running, work } = startWithWork(() =>
@@ -182,7 +182,8 @@ export class Owner {
     return Number(new URL(this.ring.server().web ?? "").port);
   }
 
-  #wordsOf(line: string): readonly string[] {
+  /** Splits a command line, then expands `~` and adds the secret file: their paths may have spaces. */
+  wordsOf(line: string): readonly string[] {
     const secret = this.secretFile === undefined ? [] : ["--secret-file", this.secretFile];
     return [...line.split(" ").map((word) => word.replace(/^~/, this.home)), ...secret];
   }

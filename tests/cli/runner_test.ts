@@ -8,8 +8,8 @@ import { main } from "../../main.ts";
 import { needs } from "../support/permission.ts";
 import { type Owner, testWithoutSite } from "./owner.ts";
 
-/** Runs a command, and returns what it has printed. */
-async function run(line: string): Promise<{ code: number; stdout: string; stderr: string }> {
+/** Runs a command, and returns what it has printed. Paths may have spaces, so pass them in a list of words. */
+async function run(line: string | readonly string[]): Promise<{ code: number; stdout: string; stderr: string }> {
   const [{ writeSync }, { error }] = [Deno.stdout, console];
   const printed = { stdout: "", stderr: "" };
   Deno.stdout.writeSync = (bytes) => {
@@ -18,7 +18,7 @@ async function run(line: string): Promise<{ code: number; stdout: string; stderr
   };
   console.error = (text) => printed.stderr += `${text}\n`;
   try {
-    return { code: await main(line.split(" ")), ...printed };
+    return { code: await main(typeof line === "string" ? line.split(" ") : [...line]), ...printed };
   } finally {
     Deno.stdout.writeSync = writeSync;
     console.error = error;
@@ -27,9 +27,8 @@ async function run(line: string): Promise<{ code: number; stdout: string; stderr
 
 /** Runs a command at the owner's ring. `~/` stands for the owner's folder. */
 function runAt(owner: Owner, line: string) {
-  const [ip, port] = owner.ring.server().address.split(":");
-  const flags = `--ip ${ip} --port ${port} --secret-file ${owner.secretFile} --timeout 1m`;
-  return run(`${line.replaceAll("~/", `${owner.home}/`)} ${flags}`);
+  const [ip = "", port = ""] = owner.ring.server().address.split(":");
+  return run([...owner.wordsOf(line), "--ip", ip, "--port", port, "--timeout", "1m"]);
 }
 
 Deno.test("each command has --json and --quiet, and the flags to reach a ring if it uses one", async () => {

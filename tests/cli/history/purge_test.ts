@@ -21,7 +21,7 @@ testWithoutSite("the mirrors of a folder are named before the question, and in a
   await assertRejects(() => purge(context, { name: "docs/", yes: false }), Error, "add --yes");
   assertMatch(
     context.output,
-    /keep a copy in \.ring\/replaced\/ .*\n {2}on \S+: rm -r \S+\/docs\/\.ring\/replaced\/\*\n$/,
+    /keep a copy in \.ring\/replaced\/ .*\n {2}on \S+: rm -r .+\/docs\/\.ring\/replaced'?\/\*\n$/,
   );
   const { output, json } = await owner.run("purge / --dry-run");
   assertEquals([output.match(/rm -r/g)?.length, Object(json.mirrors).length], [2, 2]);

@@ -39,7 +39,7 @@ testInDirectory("a server with data waits until its old port is free", async (di
   assertEquals(await portsTried(words, { takenTimes: 2, waitMs: 60_000 }), [4044, 4044, 4044]);
   const options = { takenTimes: 1, waitMs: 0 };
   const { message } = await assertRejects(() => portsTried(words, options), ServerError);
-  assertMatch(message, /^The port is taken: stop the program that has it, .*--data "\S+data"$/);
+  assertMatch(message, /^The port is taken: stop the program that has it, .*--data ".+data"$/);
   const store = openDiskStore(data);
   const { message: own } = await assertRejects(() => portsTried(words, options), ServerError);
   store.close();

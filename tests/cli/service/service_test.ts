@@ -6,6 +6,7 @@ import { privatePartOf, serviceUnit } from "../../../lib/cli/service/service.ts"
 import { childElements, readXml, textIn } from "../../../lib/protocol/xml.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { LocalError } from "../../../lib/sync/local_error.ts";
+import { shellWord } from "../../../lib/sync/words.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 import { needs } from "../../support/permission.ts";
 
@@ -140,28 +141,27 @@ for (const line of [...dropped, 'RING_DATA="/d" # the new disk']) {
 }
 
 testInDirectory("a service refuses all settings that would leave its data behind", (root) => {
-  const check = (args: string, isStarting = false) => {
-    const command = parseServerCommand(args.split(" ").filter((word) => word !== ""));
-    assertNoDataLeft(command, { root, isStarting });
+  const check = (args: string[], isStarting = false) => {
+    assertNoDataLeft(parseServerCommand(args), { root, isStarting });
   };
   const [data, moved] = [`${root}/ring-data/4043`, `${root}/disk`];
-  const assertRefused = (args: string, text: string) => assertThrows(() => check(args), LocalError, text);
-  check(`--data ${moved}`);
+  const assertRefused = (args: string[], text: string) => assertThrows(() => check(args), LocalError, text);
+  check(["--data", moved]);
   openDiskStore(data).close();
   Deno.writeTextFileSync(`${root}/running`, `${data}\n`);
-  for (const args of ["", "--port 4043", `--port 5000 --data ${data}`]) check(args);
-  for (const args of ["--port 5000", "--memory"]) assertRefused(args, `without its files: add --data "${data}"`);
-  assertRefused(`--data ${moved}`, `sudo mv -T ${data} ${moved}`);
+  for (const args of [[], ["--port", "4043"], ["--port", "5000", "--data", data]]) check(args);
+  for (const args of [["--port", "5000"], ["--memory"]]) assertRefused(args, `without its files: add --data "${data}"`);
+  assertRefused(["--data", moved], `sudo mv -T ${shellWord(data)} ${shellWord(moved)}`);
 
   Deno.renameSync(data, moved);
-  check(`--data ${moved}`);
+  check(["--data", moved]);
   Deno.writeTextFileSync(`${root}/running`, `${moved}\n`);
-  assertRefused("", `add --data "${moved}"`);
-  assertThrows(() => check("", true), LocalError);
+  assertRefused([], `add --data "${moved}"`);
+  assertThrows(() => check([], true), LocalError);
   const store = openDiskStore(moved);
   try {
     // A second service of the machine.
-    check("--port 4044", true);
+    check(["--port", "4044"], true);
   } finally {
     store.close();
   }
