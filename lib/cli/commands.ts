@@ -16,6 +16,10 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
     help: "start the first server of a ring, or add one more",
     load: async () => (await import("./server/server.ts")).serverCommand,
   }, {
+    name: "client",
+    help: "upload with --put, download with --get: commands as flags",
+    load: async () => (await import("./ring_client.ts")).clientCommand,
+  }, {
     name: "join",
     synonyms: ["connect", "use"],
     help: "use this ring from now on; `ring invite` prints an invitation",
@@ -189,10 +193,6 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
     load: async () => (await import("./teaching/grade.ts")).gradeCommand,
   }],
   "Other": [{
-    name: "client",
-    help: "commands as flags: ring client --put index.html",
-    load: async () => (await import("./ring_client.ts")).clientCommand,
-  }, {
     name: "completion",
     synonyms: ["completions", "autocomplete"],
     help: "set up shell completion for commands, flags, and the ring's files",

@@ -31,10 +31,10 @@ export const overview = `\
 ring: ${summary}
 
 Try it, with a terminal for each server
-  ring server                        start a server
-  ring server --prev-port 4043       add another one after it
-  ring put index.html --port 4043    upload a file to the first
-  ring get index.html --port 4044    download it from the other
+  ring server                                 start a server
+  ring server --prev-port 4043                add another one after it
+  ring client --put index.html --port 4043    upload a file to the first; short: ring put
+  ring client --get index.html --port 4044    download it from the other; short: ring get
 
 ${groupList()}
 \`ring COMMAND --help\` explains a command. \`ring --version\` prints the version,
