@@ -162,7 +162,7 @@ export class CommandContext extends Remote implements Report {
       const hasSecret = secret !== undefined && (secret.user ?? secret.computer) === undefined;
       if (hasSecret && error instanceof RingError && error.cause instanceof HandshakeError) {
         const { kind, message, cause } = error;
-        throw new RingError(kind, `${message}. If the secret was changed, type \`ring join\` with a new invitation`, {
+        throw new RingError(kind, `${message}. If the secret was changed, run \`ring join\` with a new invitation`, {
           cause,
         });
       }
@@ -321,7 +321,7 @@ function hintFor(serverCount: number, options: CommonSettings & FoundRing): stri
   if (unnamed !== undefined) {
     const own = isServiceClosed ? "For the service of this machine, use sudo. " : "";
     return `nothing was stopped. ${own}To stop a server of the ring that you have joined, name it with --ip: ` +
-      "`ring status` lists them. To stop using that ring on this machine, type `ring join --forget`";
+      "`ring status` lists them. To stop using that ring on this machine, run `ring join --forget`";
   }
   if (joined !== undefined) {
     const missing = serverCount === 1

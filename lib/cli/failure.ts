@@ -112,7 +112,7 @@ function permissionText(refused: Error): string {
     /^Requires (\w+) access(?: to (.+?))?(?:, run again|, specify the required|; add --allow-|$)/.exec(
       refused.message,
     ) ?? [];
-  if (name === "all") return `Cannot use ${target}: it belongs to the system`;
+  if (name === "all") return `Cannot use ${target}: ring may not access system paths such as /dev, /proc and /sys`;
   const unquoted = target?.replaceAll('"', "");
   if (name === "net" && unquoted !== undefined) return refusedHostText(unquoted);
   return `Deno gives no ${name} permission${target === undefined ? "" : ` for ${target}`}; ${

@@ -98,7 +98,10 @@ function readNotices(): string {
 
 function unknownWord(word: string): UsageError {
   if (word === "stop") {
-    return new UsageError("To stop a server, press Ctrl-C, or type sudo systemctl stop ring; to remove it, ring leave");
+    return new UsageError(
+      'There is no command "stop". To stop a server, press Ctrl-C in its terminal; for a service, run `sudo ' +
+        "systemctl stop ring`. To remove a server from its ring, run `ring leave`",
+    );
   }
   if (!word.startsWith("-")) {
     assertNoLongDashes([word], { command: "ring", flags: [helpFlag, versionFlag] });

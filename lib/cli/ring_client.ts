@@ -64,7 +64,10 @@ its name, as \`ring put site/\` does.
   notes: uploadNote,
   groups: async (commands) => groupsOf(await loadActions(actions, commands)),
   read() {
-    throw new UsageError(`Say what to do: ${actions.map((name) => `--${name}`).join(", ")}`, "ring client");
+    throw new UsageError(
+      `An action is missing; give one of: ${actions.map((name) => `--${name}`).join(", ")}`,
+      "ring client",
+    );
   },
   run: (_, unreachable) => unreachable,
 };

@@ -42,7 +42,7 @@ Deno.test("each command has --json and --quiet, and the flags to reach a ring if
 /** Wrong uses, each with the beginning of its error, and the command whose help explains it. */
 const wrongUses: readonly (readonly [string, string, string])[] = [
   ["sever", 'There is no command "sever"; did you mean server?', ""],
-  ["stop", "To stop a server, press Ctrl-C", ""],
+  ["stop", 'There is no command "stop". To stop a server, press Ctrl-C', ""],
   ["server --root www", "There is no flag --root: start the server, then upload your site", "server"],
   ["join", "An argument is missing: ring join INVITATION", "join"],
   ["join --list --forget", "--forget and --list cannot be given together", "join"],
@@ -61,7 +61,7 @@ const wrongUses: readonly (readonly [string, string, string])[] = [
   ["site a/ --off", "--off takes no folder", "site"],
   ["private a//b", 'Cannot use the name "a//b"', "private"],
   ["public", "An argument is missing: ring public FOLDER/", "public"],
-  ["key", "Say what to do; type ring key add ada", "key"],
+  ["key", "A subcommand is missing; run ring key add ada", "key"],
   ["key rm", "There is no command ring key rm; did you mean ring key remove?", "key"],
   ["key add ada", "Say what the key may do", "key"],
   ["key list --read a/", "There is no flag --read", "key list"],
@@ -84,7 +84,7 @@ const wrongUses: readonly (readonly [string, string, string])[] = [
   ["gc --dry-run", "There is no flag --dry-run", "gc"],
   ["lab --out a --port 1", "--out and --port cannot be given together", "lab"],
   ["grade", "Name a program, or begin one", "grade"],
-  ["client", "Say what to do: --put, --sync,", "client"],
+  ["client", "An action is missing; give one of: --put, --sync,", "client"],
   ["client --backup a --keep", "--no-delete can only be given together with --sync", "client"],
   ["completion tcsh", "Name a shell: bash, zsh, fish, powershell", "completion"],
 ];

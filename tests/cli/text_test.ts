@@ -100,7 +100,7 @@ Deno.test("statusLines() shows the addresses of the web fronts, if there are any
 Deno.test("statusLines() shows the progress of a joining server, or that its disk is full", () => {
   const lines = statusLines({ ...status, compared: 256 });
   assertEquals(lines[2], "joining  256 files compared with another server so far");
-  const full = "disk     full: this server accepts no files until there is space";
+  const full = "disk     full: this server accepts no files until there is disk space";
   assertEquals(statusLines({ ...status, readOnly: true })[2], full);
   const lacking = statusLines({ ...status, readOnly: true, compared: 256 });
   assertEquals(lacking[2], `${full}, and some files of the ring are missing`);
@@ -137,4 +137,10 @@ Deno.test("countText() uses the singular for one", () => {
     "2 copies",
     "1,204 copies",
   ]);
+});
+
+Deno.test("ringLine() shows the internal address of a hidden server only to scripts", () => {
+  const addresses = ["b:2", "192.168.1.10.3f9a2c1b.hidden:4043"];
+  assertEquals(ringLine(addresses, plainPainter, { isForPeople: true }), "ring b:2 -> 192.168.1.10:4043 -> (b:2)");
+  assertEquals(ringLine(addresses, plainPainter), `ring b:2 -> ${addresses[1]} -> (b:2)`);
 });

@@ -3,6 +3,7 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { type AccessList, type AccessRow, accessRowsMax } from "../../protocol/wire/computer_messages.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import { describeAccess } from "../../status/access.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
@@ -29,7 +30,7 @@ async function showAccess(context: CommandContext): Promise<Outcome> {
   for (const row of rows) {
     const { title, facts } = describeAccess(row);
     context.print(`${row.kind.padEnd("invitation".length)} ${title}`);
-    const all = row.end === "" ? facts : [...facts, `to end it: ${row.end}`];
+    const all = row.end === "" ? facts : [...facts, `to revoke it: ${row.end}`];
     context.print(`${"".padEnd("invitation".length)}   ${all.join("; ")}`);
   }
   for (const line of ["", "This list cannot show:", ...limits.map((limit) => `  ${limit}`)]) context.print(line);
@@ -39,11 +40,13 @@ async function showAccess(context: CommandContext): Promise<Outcome> {
 async function readAccess(client: RingClient): Promise<AccessList> {
   const { listsAccess, address } = await client.status();
   if (client.secret === undefined) {
-    throw new LocalError("This ring has no secret, so everybody who reaches a server has full access");
+    throw new LocalError(
+      "There is no access list: this ring has no secret, so everybody who reaches a server has full access",
+    );
   }
   if (!listsAccess) {
-    const remedy = "Upgrade it, or type `ring status`, `ring login list` and `ring key list`";
-    throw new RingError("failed", `${describeAbsence("listsAccess", address)}. ${remedy}`);
+    const remedy = "Upgrade it, or run `ring status`, `ring login list` and `ring key list`";
+    throw new RingError("failed", `${describeAbsence("listsAccess", localAddressOf(address))}. ${remedy}`);
   }
   for (let rows: readonly AccessRow[] = [];;) {
     const { access: { rows: part = [], limits = [] } = {} } = await client.askComputers({

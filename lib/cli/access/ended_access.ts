@@ -23,7 +23,9 @@ export async function removeEndedAccess(
 ): Promise<EndedAccess> {
   const [keyLines, computers] = [await listKeyLines(client), await listOtherComputers(client, kept)];
   if (keyLines.length > 0) {
-    context.warn("To make the keys and links again, type these lines. Leave out those that you do not know:");
+    context.warn(
+      "To create the keys and share links again, run these commands. Leave out those that you do not recognize:",
+    );
   }
   for (const line of keyLines) context.warn(`  ${printable(line)}`);
   if (computers.length > 0) context.warn(`These computers have to join again: ${computers.join(", ")}`);
@@ -32,7 +34,7 @@ export async function removeEndedAccess(
   } catch (error) {
     // The secret has changed, so the user needs the invitation now. The ring may refuse writes until a server joins.
     if (!(error instanceof RingError && error.kind === "unavailable")) throw error;
-    context.warn(`The keys, logins and computers have ended, but are still listed. ${error.message}`);
+    context.warn(`The keys, logins and computers are revoked, but are still listed. ${error.message}`);
   }
   return { keyLines, computers };
 }
@@ -80,7 +82,7 @@ async function listKeyLines(client: RingClient): Promise<readonly string[]> {
 /** The command that makes a key again; or a comment, if only the page can make it. */
 function lineOf(key: AccessKey): string {
   const { name, write, read, add = [], files = [], bytes, until = Infinity, isLink, hidesPlaces } = key;
-  if (files.length > 0) return `# ${name}: share the file ${quoteText(placeOfLink(key))} again on the page`;
+  if (files.length > 0) return `# ${name}: share the file ${quoteText(placeOfLink(key))} again in the web UI`;
   const flags = (flag: string, folders: readonly string[]) =>
     folders.map((one) => `--${flag} ${shellWord(one || "/")}`);
   return [
@@ -91,6 +93,6 @@ function lineOf(key: AccessKey): string {
     ...flags("add-to", add),
     ...until < Infinity ? [`--days ${Math.min(linkDaysMax, Math.ceil((until - Date.now()) / 86_400_000))}`] : [],
     ...hidesPlaces ? ["--hide-places"] : [],
-    ...bytes === undefined ? [] : [`# only the page can give it its limit of ${sizeText(bytes)}`],
+    ...bytes === undefined ? [] : [`# only the web UI can give it its limit of ${sizeText(bytes)}`],
   ].join(" ");
 }

@@ -34,7 +34,9 @@ has created it, or run: ring secret change
 async function invite(context: CommandContext, given: GivenFlags): Promise<Outcome> {
   const { secret } = await context.connectOptions();
   if (secret === undefined && context.isServiceClosed) {
-    throw new LocalError("Cannot invite, as only root may read the secret of this machine's service: sudo ring invite");
+    throw new LocalError(
+      "Cannot invite, as only root may read the secret of this machine's service: run `sudo ring invite`",
+    );
   }
   if (secret === undefined) {
     throw new LocalError(
@@ -53,11 +55,16 @@ async function invite(context: CommandContext, given: GivenFlags): Promise<Outco
       : await client.askToMake({ act: "invite", validMs: Math.round(validMs) })
   );
   context.printAnswer(invitation);
-  if (!context.json && Deno.stdout.isTerminal()) {
-    context.remark("Use it on another machine: ring server --join INVITATION, or ring join");
-  }
   if (isLoopback(address)) {
-    context.remark(`Only this machine can use it, as the server listens on ${address}`);
+    context.remark(
+      `Only this machine can use the invitation, as the server listens on ${address}. ` +
+        "For other machines, start the server with --ip and an address of this machine",
+    );
+  } else if (!context.json && Deno.stdout.isTerminal()) {
+    context.remark(
+      "On another machine, run `ring server --join INVITATION` to add a server, or `ring join INVITATION` to use " +
+        "the files",
+    );
   }
   return { json: { invitation } };
 }

@@ -102,13 +102,13 @@ async function joinRing(context: CommandContext, invitation: NamedInvitation): P
   const path = rings.write({ ...ring, addresses });
   const older = "secret" in invitation ? [] : earlier.filter((one) => isSuperseded(one, { secret, computer }));
   for (const one of older) rings.remove(one);
-  context.print(`joined the ring of ${address}: all commands use it from now on`);
+  context.print(`joined the ring of ${localAddressOf(address)}: all commands use it from now on`);
   if (computer !== undefined) {
     context.print(`this computer is called ${computer.name}, and its key is saved in ${path}`);
     if (computer.replaces.length > 0) {
       context.remark(
-        "Its earlier key has ended. If another machine has a copy of that key, type " +
-          "`ring join --forget` there before it joins again, or it ends this key in turn",
+        "The earlier key of this computer is revoked. If another machine has a copy of that key, " +
+          "run `ring join --forget` there before it joins again. Otherwise its join revokes the new key",
       );
     }
   } else if ("secret" in invitation) {
@@ -116,7 +116,10 @@ async function joinRing(context: CommandContext, invitation: NamedInvitation): P
     if (secret.user !== undefined) warnOfOwnersKey(context, { earlier, addresses });
   } else {
     context.print(`the ring's secret is saved in ${path}`);
-    context.warn(`This computer has no key of its own, as ${printable(obstacle)}. So \`ring forget\` cannot end it`);
+    context.warn(
+      `This computer has no key of its own, as ${printable(obstacle)}. ` +
+        "So `ring forget` cannot revoke its access; only `ring secret change` can",
+    );
   }
   return { json: { address, path, ...(computer && { computer: computer.name }) } };
 }
@@ -132,7 +135,8 @@ function warnOfOwnersKey(
     ? ["the secret", "ring secret change"]
     : ["the owner's key", `ring forget ${shellWord(kept.name ?? "NAME")}`];
   context.warn(
-    `This machine still has ${what} of an earlier join, which opens all files. To end it, type on another machine: ${end}`,
+    `This machine still has ${what} of an earlier join, which gives access to all files. ` +
+      `To revoke it, run on another machine: ${end}`,
   );
 }
 
@@ -212,12 +216,15 @@ function forgetJoined(context: CommandContext, server: string | undefined): Outc
     rings.remove(ring);
     context.print(`forgot the ring of ${describe(ring)}`);
     if (ring.name !== undefined) {
-      context.remark(`To end its key, type on another machine: ring forget ${shellWord(ring.name)}`);
+      context.remark(
+        "The key of this computer still works. " +
+          `To revoke it, run on another machine: ring forget ${shellWord(ring.name)}`,
+      );
     }
   }
   const next = joined.find((ring) => !meant.includes(ring));
   const used = next === undefined ? "a server on this machine" : `the ring of ${describe(next)}`;
-  context.remark(`Commands use ${used}. A mirror that is running goes on until you end it`);
+  context.remark(`Commands use ${used}. A running mirror continues until you stop it`);
   return { json: { forgot: meant.map(jsonOf) } };
 }
 

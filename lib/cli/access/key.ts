@@ -9,7 +9,7 @@ import { internalNames } from "../../protocol/internal_files/names.ts";
 import { foldersAbove, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { entranceOf } from "../../protocol/wire/entrances.ts";
 import { computerIn } from "../../protocol/wire/secret.ts";
-import { isHidden } from "../../ring/address.ts";
+import { isHidden, isLoopback } from "../../ring/address.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { findMeantAmong, sampleNames } from "../../sync/access/meant_place.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -96,8 +96,8 @@ export const keyCommand: Command = {
     if (["--help", "-help", "-h", "help"].includes(word)) return ["--help"];
     const meant = word === "" ? undefined : nearestFlag(word, words);
     const examples = words.map(({ example }) => example).join(", or ");
-    const hint = meant === undefined ? `type ${examples}` : `did you mean ring key ${meant}?`;
-    const what = word === "" ? "Say what to do" : `There is no command ring key ${word}`;
+    const hint = meant === undefined ? `run ${examples}` : `did you mean ring key ${meant}?`;
+    const what = word === "" ? "A subcommand is missing" : `There is no command ring key ${word}`;
     throw new UsageError(`${what}; ${hint}`, "ring key");
   },
 };
@@ -138,7 +138,7 @@ function keyIn(given: GivenFlags): Omit<AccessKey, "nonce"> {
   const read = readRingFolders(given.value("read"));
   if (given.has("link")) return linkIn(given, { name, write, read });
   const forLinks = ["add-to", "days", "hide-places"].find((flag) => given.has(flag));
-  if (forLinks !== undefined) throw new UsageError(`--${forLinks} is for links: add --link`, "ring key");
+  if (forLinks !== undefined) throw new UsageError(`--${forLinks} is only for share links: add --link`, "ring key");
   if (write.length + read.length === 0) {
     throw new UsageError(
       `Say what the key may do: --write photos/ for a folder, --write / for everything, or --read docs/`,
@@ -162,12 +162,12 @@ async function addKey(client: RingClient, context: CommandContext, given: GivenF
   const former = await findRecord(client, item);
   if (former !== undefined && decodeKey(key.name, await readText(client, item))?.isLink) {
     throw new LocalError(
-      `There is a link with the name ${key.name}, which this key would end: choose another name, ` +
-        `or first type \`ring key remove ${key.name}\``,
+      `There is a share link with the name ${key.name}, which this key would revoke: choose another name, or first ` +
+        `run \`ring key remove ${key.name}\``,
     );
   }
   const password = await storeKey(client, { rights: key, secret, replaces: former?.stamp ?? "" });
-  if (former !== undefined) context.warn(`The former password of ${key.name} no longer works`);
+  if (former !== undefined) context.warn(`The old password of ${key.name} no longer works`);
   context.printAnswer(`name ${key.name}\npassword ${password}`);
   const status = await client.status();
   for (const folder of await findPublic(client, key.read)) {
@@ -179,7 +179,8 @@ async function addKey(client: RingClient, context: CommandContext, given: GivenF
   if (!context.json && Deno.stdout.isTerminal()) {
     context.remark("The password is not shown again: to get another one, add the key again");
     const address = isHidden(client.address) ? entranceOf(status) : client.address;
-    context.remark(`For commands such as ring sync, type on another machine: ring join ${address}/${password}`);
+    const where = isLoopback(address) ? "this machine" : "another machine";
+    context.remark(`For commands such as ring sync, run on ${where}: ring join ${address}/${password}`);
   }
   return { name: key.name, password };
 }
@@ -214,9 +215,12 @@ async function listKeys(client: RingClient, context: CommandContext): Promise<Js
     context.print([dateText(made), name, ...rights].join("  "));
     keys.push({ name, made, rights });
   }
-  if (records.length === 0) context.remark("There are no keys; `ring key add` makes one");
+  if (records.length === 0) context.remark("There are no keys; `ring key add` creates one");
   if (keys.some(({ rights }) => rights.includes(lostPlace))) {
-    context.remark("To give an ended link another folder, open that folder on the page, and click Share");
+    context.remark(
+      "A share link stops working when its folder is renamed or deleted. " +
+        "To give it another folder, open that folder in the web UI, and click Share",
+    );
   }
   return { keys };
 }

@@ -29,6 +29,7 @@ import type { Privacy } from "../../protocol/requests.ts";
 import { pageAddress } from "../../protocol/wire/entrances.ts";
 import { linkReferenceOf } from "../../protocol/wire/link_ticket.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampLast } from "../../ring/stamp.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -108,17 +109,21 @@ export async function addLink(
   const [{ name }, folder, status] = [link, placeOfLink(link), await client.status()];
   const web = status.outerPage ?? pageAddress(status);
   if (web === undefined) {
-    throw new LocalError(`Cannot make a link, as the server ${status.address} has no page (--no-http)`);
+    throw new LocalError(
+      `Cannot make a share link, as the server ${localAddressOf(status.address)} has no web UI: start it without ` +
+        "--no-http, or use another server",
+    );
   }
   if (await findRecord(client, keyFileOf(name)) !== undefined) {
     throw new LocalError(
-      `There is a key or a link with the name ${name}: choose another name, or first type \`ring key remove ${name}\``,
+      `There is a key or a share link with the name ${name}: choose another name, ` +
+        `or first run \`ring key remove ${name}\``,
     );
   }
   const { value: file } = await client.list(folder).next();
   const isThere = folder === "" || file !== undefined || await findRecord(client, markerNameOf(folder)) !== undefined;
   if (!isThere && link.read.length > 0 && link.add === undefined) {
-    throw new RingError("notFound", `There is no folder ${folder}; \`ring list\` shows what there is`);
+    throw new RingError("notFound", `There is no folder ${folder}; \`ring list\` lists the files`);
   }
   if (folder !== "") await claimFolder(client, folder);
   const met = file === undefined || areInBucket([file], status.mounts) ? stampLast : file.stamp;

@@ -7,6 +7,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import { pageAddress } from "../../protocol/wire/entrances.ts";
 import { makeLoginUrl } from "../../protocol/wire/token.ts";
 import { releasesWithout } from "../../ring/abilities.ts";
+import { isLoopback, localAddressOf } from "../../ring/address.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText } from "../../sync/words.ts";
@@ -56,7 +57,7 @@ function subcommand(
     ...help,
     async run(context, given) {
       const { secret } = await context.connectOptions();
-      if (secret === undefined) throw new LocalError("This ring has no secret, so its page needs no login");
+      if (secret === undefined) throw new LocalError("This ring has no secret, so its web UI needs no login");
       assertNoKey(secret, `use ring login ${name}`);
       return { json: await context.ask((client) => act(client, context, given)) };
     },
@@ -66,12 +67,14 @@ function subcommand(
 async function printLink(context: CommandContext, given: GivenFlags): Promise<JsonFields> {
   const { secret } = await context.connectOptions();
   const status = await context.ask((client) => client.status());
-  const { address } = status;
+  const address = localAddressOf(status.address);
   const web = pageAddress(status);
   if (web === undefined) {
-    throw new LocalError(`Cannot log in, as the server ${address} has no page (--no-http)`);
+    throw new LocalError(
+      `Cannot log in, as the server ${address} has no web UI: start it without --no-http, or use another server`,
+    );
   }
-  if (secret === undefined) context.remark("This ring has no secret: its page needs no login");
+  if (secret === undefined) context.remark("This ring has no secret: its web UI needs no login");
   else warnIfPlain(context, { what: "This login", urls: [web] });
   const stay = given.has("stay") ? "&stay" : "";
   const makeUrl = () =>
@@ -82,11 +85,12 @@ async function printLink(context: CommandContext, given: GivenFlags): Promise<Js
     });
   if (context.json) return { url: await makeUrl() };
   context.printAnswer(await makeUrl());
-  if (Deno.stdout.isTerminal()) {
+  // A phone cannot open a loopback address.
+  if (Deno.stdout.isTerminal() && !isLoopback(new URL(web).hostname.replace(/^\[|\]$/g, ""))) {
     const { renderUnicodeCompact } = await import("uqr");
     // Another link, as each works once.
     context.printAnswer(`\n${renderUnicodeCompact(await makeUrl(), { border: 2 })}`);
-    context.remark("Scan the code to open the page on your phone");
+    context.remark("Scan the code to open the web UI on your phone");
   }
   return {};
 }
@@ -105,13 +109,13 @@ async function listLogins(client: RingClient, context: CommandContext): Promise<
     context.print([id, dateText(new Date(since)), client, browser, ...key].join("  "));
   }
   if (logins.length === 0) {
-    context.remark("No login is stored; `ring key list` shows the links of guests");
+    context.remark("No browser is logged in; `ring key list` shows the share links of guests");
   }
   // The page's own origin accepts no session from a server of an older release.
   if ((await client.status()).page === undefined) {
     context.remark(
       `Logins at servers of ${releasesWithout("page")} may not be listed, and last up to a week. ` +
-        "When all servers are updated, `ring login separate` ends them",
+        "When all servers are upgraded, `ring login separate` revokes them",
     );
   }
   return {
@@ -140,12 +144,14 @@ async function separatePage(client: RingClient, context: CommandContext): Promis
   await client.put(internalNames.separatePage, { size: 0, body: new Uint8Array(), modified: Date.now() });
   const { page } = await client.status();
   if (page === undefined) {
-    context.remark(`The ring has stored this, but this server runs ${releasesWithout("page")}, or has no page`);
+    context.remark(
+      `The setting is saved, but has no effect on this server: it runs ${releasesWithout("page")}, or has no web UI`,
+    );
     return {};
   }
   context.remark(
-    "The page has a port of its own, and the site's scripts cannot use its logins. Log in again with " +
-      "`ring login`; guests open their links again, and have to reach that port",
+    "The web UI now has a port of its own, so the site's scripts cannot use its logins. " +
+      "Log in again with `ring login`. Guests have to open their share links again, and need access to that port",
   );
   return { page };
 }
@@ -153,13 +159,14 @@ async function separatePage(client: RingClient, context: CommandContext): Promis
 async function sharePage(client: RingClient, context: CommandContext): Promise<JsonFields> {
   if ((await client.status()).site !== undefined) {
     throw new LocalError(
-      "A ring with a site folder always has its page at a port of its own; behind a proxy, use --page-url",
+      "Cannot serve the web UI with the site: in a ring with a site folder, it always has a port of its own. " +
+        "Behind a reverse proxy, give the server its URL with --page-url",
     );
   }
   await unlessMissing(client.delete(internalNames.separatePage));
   context.remark(
-    "The page is served with the site, so every script of the site can use your login. " +
-      "Log in again with `ring login`; `ring login separate` takes this back",
+    "The web UI is now served with the site, so every script of the site can use your login. " +
+      "Log in again with `ring login`; `ring login separate` undoes this",
   );
   return {};
 }

@@ -89,7 +89,10 @@ async function confirmMirrors(context: CommandContext, names: readonly string[])
   if (verdict.opened === undefined) return;
   const later = `all that is saved later at ${mirrored.map(nameMirror).join(", ")}`;
   if (askYesNo(`Let everybody read ${filesText(verdict.opened)}, and ${later}?`)) return;
-  throw new LocalError("Nothing was opened. To show the files to some people, share a link; or add --yes");
+  throw new LocalError(
+    "Nothing was made public, as the folder is mirrored. " +
+      "To show the files to some people, create a share link. To publish them anyway, add --yes",
+  );
 }
 
 /** Prints what is private. */
@@ -156,7 +159,9 @@ export async function setAcl(context: CommandContext, names: readonly string[], 
   for (const place of places) context.print(`${verb} ${place || "/"}`);
   // With a site folder, a similar name is in another folder, whose readers this command cannot change.
   const meant = change.status.site === undefined ? await reportEmpty(context, { places, verb }) : [];
-  const opening = change.status.site === undefined ? "open a private file or folder with `ring public NAME`, or " : "";
+  const opening = change.status.site === undefined
+    ? "publish a private file or folder with `ring public NAME`, or "
+    : "";
   const advice = `Not everything is public: ${opening}remove a password from _headers`;
   const question = acl === "private" ? { before, closing: places } : { before, places, advice };
   const readers = await reportReaders(context, question);
@@ -175,10 +180,9 @@ async function reportEmpty(
   for (const folder of places.filter(isFolderName)) {
     if (!(await context.ask((client) => client.list(folder).next())).done) continue;
     const meant = await context.ask((client) => findMeant(client, folder));
-    const done = verb === "private" ? "closed" : "opened";
-    const text = `${quotePath(folder)} has no files yet, so none was ${done}`;
+    const text = `${quotePath(folder)} has no files yet, so none was made ${verb}`;
     if (meant === undefined) context.remark(text);
-    else context.warn(`${text}. Did you mean ${quoteText(meant)}? Then type: ring ${verb} ${shellWord(meant)}`);
+    else context.warn(`${text}. Did you mean ${quoteText(meant)}? Then run: ring ${verb} ${shellWord(meant)}`);
     if (meant !== undefined) found.push(meant);
   }
   return found;

@@ -68,7 +68,7 @@ async function showOrChange(context: CommandContext, given: GivenFlags): Promise
   if (site === undefined && !given.has("off")) return printSite(context, await context.status());
   if (site !== undefined && given.has("off")) throw given.error("--off takes no folder");
   if (site !== undefined && (site === "" || site !== topOf(site))) {
-    throw given.error("The site needs a folder at the top of the ring: ring site www/");
+    throw given.error("The site folder must be a top-level folder of the ring, such as: ring site www/");
   }
   assertNoKey((await context.connectOptions()).secret, "change the site's folder");
   await context.ask((client) => Promise.resolve(assertHasSecret(client)));
@@ -124,10 +124,10 @@ export async function setSite(
   await noteLastCommand(context, `site ${site}`);
   context.print(`${site} is the site: ${countText(plan.moved.length, "file")} moved`);
   const status = await context.status();
-  if (status.page !== undefined) context.remark(`The ring's page is at ${status.page}`);
+  if (status.page !== undefined) context.remark(`The web UI is at ${status.page}`);
   const late = findLate(files, { survey, status });
   if (late.length > 0) {
-    context.warn(`These were put outside ${site} in the meantime, and are private${namesText(late)}`);
+    context.warn(`These files were uploaded outside ${site} in the meantime, and are private${namesText(late)}`);
   }
   return { ...resultOf(plan), late };
 }
@@ -145,7 +145,10 @@ async function makePlan(
   const status = await context.status();
   if (status.site === site) return undefined;
   if (status.site !== undefined) {
-    throw new LocalError(`The site's folder is ${quoteText(status.site)}: type \`ring site --off\` first`);
+    throw new LocalError(
+      `The ring already has the site folder ${quoteText(status.site)}. ` +
+        "To choose another one, first run `ring site --off`",
+    );
   }
   const domains = await askDomains(context, status);
   const survey = await context.ask((client) => surveyRing(client, { status, domains }));
@@ -168,7 +171,7 @@ function resultOf({ site, moved, copied, published }: SitePlan): JsonFields {
 /** Asks the user. Without a terminal, refuses. */
 function confirmChange(question: string): void {
   if (agrees(question)) return;
-  throw new LocalError("Nothing was changed; add --yes to do it");
+  throw new LocalError("Nothing was changed, as this needs a confirmation; add --yes to do it");
 }
 
 /** Deletes the markers of the public folders that have moved. A change cannot do that. `files` is the new list. */
@@ -212,8 +215,9 @@ export async function endSite(context: CommandContext, { yes, dryRun }: Consent)
       const opened = hasOthers ? findUnguarded(await surveyRing(client, { status: privacy, domains: [] }), site) : [];
       if (opened.length > 0) {
         throw new LocalError(
-          `These would lose the password that ${quoteText(`${site}_headers`)} gives them${namesText(opened)}. ` +
-            "Put it into a _headers in their own top folder, or close that with `ring private`",
+          `These files would lose the password that ${quoteText(`${site}_headers`)} gives ` +
+            `them${namesText(opened)}. Put the password into a _headers file in their own top-level folder, or make ` +
+            "that folder private with `ring private`",
         );
       }
       const [files, markers] = [await collectFiles(client.list()), await listMarkers(client)];
@@ -227,7 +231,7 @@ export async function endSite(context: CommandContext, { yes, dryRun }: Consent)
     const verdict = await judge(context, ending, { mode: "whole", status });
     return { site, published, private: closed, dryRun, ...reportRefusal(context, verdict) };
   }
-  if (!yes) confirmChange(`Stop using ${site} as the site's folder?`);
+  if (!yes) confirmChange(`Stop using ${site} as the site folder?`);
 
   const before = await askReaders(context, published);
   const marked = await compareAndChange(context, async () => {

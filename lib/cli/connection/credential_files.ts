@@ -116,7 +116,8 @@ export function parseSecret(text: string, path: string): Secret {
 export function assertNoKey(secret: Secret | undefined, what: string): void {
   if (secret?.user === undefined) return;
   throw new LocalError(
-    `Cannot ${what} with the key ${secret.user}, which only gives access to files: this needs the ring's secret`,
+    `Cannot ${what} with the key ${secret.user}, which only gives access to files: this needs the ring's secret. ` +
+      "Use that instead of the key, or join with an invitation",
   );
 }
 

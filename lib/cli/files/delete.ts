@@ -1,6 +1,6 @@
 /** `ring delete`: deletes files, or all files in a folder of the ring. */
 import type { RingClient } from "../../client/client.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { NoSpaceError, RingError } from "../../client/ring_error.ts";
 import { isHashedName } from "../../protocol/records/hashed_name.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
@@ -72,7 +72,9 @@ export async function deleteFiles(
       const isKept = found.length === 0 && await hasMarker(client, folder);
       if ((found.length > 0 || isKept) && (await client.list(folder === "/" ? "" : folder).next()).done) {
         withFiles.delete(folder);
-        if (isKept) context.print(`${folder} has no files. The ring keeps who may read this name`);
+        if (isKept) {
+          context.print(`${folder} has no files. Its private or public setting stays, and applies to new files`);
+        }
       }
     }
     const found = await expandNames(client, names.filter((name) => withFiles.has(name)), {
@@ -134,11 +136,13 @@ export async function deleteFiles(
 }
 
 const fullText =
-  "The servers need some room to keep so many deleted files: delete fewer at a time, or use `ring purge / --deleted`";
+  "The servers need some disk space to keep so many files in the trash: delete fewer at a time, or empty the trash " +
+  "with `ring purge / --deleted`";
 
-/** Whether a change has failed because the servers have no space for it. Only the message says so. */
-export function lacksSpace({ message }: Pick<Error, "message">): boolean {
-  return /\bno room left\b/.test(message);
+/** Whether a change has failed because the servers have no space for it. */
+export function lacksSpace(error: Pick<Error, "message">): boolean {
+  // A `RefusedError` or a `Failure` has only the message. Servers keep these words, as older clients match them.
+  return error instanceof NoSpaceError || /\bno room left\b/.test(error.message);
 }
 
 /**

@@ -162,7 +162,7 @@ function getOnce(
         return status.site === undefined && (isInPrivatePart(status, name) || await isProtected(client, name));
       };
       if (await (client.closed ? context.ask(ask) : ask(client))) {
-        context.print(`not everybody can read it in the ring: \`ring put ${output}\` does not keep it private`);
+        context.print(`not everybody can read this file in the ring: \`ring put ${output}\` would not keep it private`);
       }
     }
     return { json: { name, output, size, sha256, contentType, stamp } };
@@ -249,7 +249,7 @@ export async function getFiles(
   const left = count - tally.files.length;
   if (left > 0) {
     const missing = countText(left, ["file is", "files are"]);
-    context.warn(`The connection has ended, and ${missing} missing: run the command again`);
+    context.warn(`The connection was lost, and ${missing} missing: run the command again`);
   }
   const unavailable = tally.failures.filter(({ kind }) => kind === "unavailable").length;
   if (left === 0 && unavailable > 0) {
@@ -257,14 +257,16 @@ export async function getFiles(
   }
   if (legacyCount > 0) {
     context.warn(
-      `${countText(legacyCount, ["object of S3 is", "objects of S3 are"])} left out: no file can have ` +
-        `their keys, and a server of ${releasesWithout("namesObjects")} has stored them. ` +
-        "Update all servers, and run the command again",
+      `${countText(legacyCount, ["S3 object was", "S3 objects were"])} skipped: a server of ` +
+        `${releasesWithout("namesObjects")} has stored them under keys that are not valid file names. ` +
+        "Upgrade all servers, and run the command again",
     );
   }
   context.print(`${countText(tally.doneCount, "file")}, ${sizeText(bytes)}, in ${folder}`);
   if (places.size > 0) {
-    context.print(`some are private: ${join(folder, privateListName)} keeps them so for \`ring put\``);
+    context.print(
+      `some are private: ${join(folder, privateListName)} lists them, so that \`ring put\` keeps them private`,
+    );
   }
   return {
     exitCode: tally.exitCodeFor(count),
@@ -359,7 +361,7 @@ async function printFile(name: string, body: AsyncIterable<Uint8Array>): Promise
   const isTerminal = Deno.stdout.isTerminal();
   for await (const chunk of body) {
     if (isTerminal && chunk.includes(0)) {
-      throw new LocalError(`Cannot print ${quoteText(name)}: it is not a text; use -o FILE`);
+      throw new LocalError(`Cannot print ${quoteText(name)}: it is not a text file; save it with -o FILE`);
     }
     await writeOutput(chunk);
   }

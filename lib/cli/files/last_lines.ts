@@ -6,6 +6,7 @@ import { PlanConflictError, RingError } from "../../client/ring_error.ts";
 import { restoreCommandOf } from "../../files/history/site_deploys.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { standInsOf } from "../../protocol/wire/stand_ins.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { countText } from "../../runtime/counts.ts";
 import { largeDeletionBytes } from "../../status/units.ts";
@@ -55,7 +56,7 @@ export async function printLastLines(
     const address = urlOf(commonName(names), status);
     const url = address && isGone ? new URL("/", address).href : address;
     const undo = hasChanged && canUndoAll ? context.commandId : undefined;
-    if (!isRefused) context.print(url ?? `in the ring of ${status.address}`);
+    if (!isRefused) context.print(url ?? `in the ring of ${localAddressOf(status.address)}`);
     return { ...outcome, json: { ...json, ...kept, undo, url, address: status.address } };
   };
   try {
@@ -80,8 +81,8 @@ export async function printLastLines(
 export function stillSentText(names: readonly string[]): string {
   const [name = "", other] = names;
   const purged = other === undefined ? shellWord(name) : "NAME";
-  return "For a day after a deploy has deleted it, visitors may still get a file with a hash in its name" +
-    `${namesText(names)}; \`ring purge ${purged}\` ends that`;
+  return "For a day after a deploy has deleted it, visitors may still get a file with a hash in its " +
+    `name${namesText(names)}; \`ring purge ${purged}\` removes it at once`;
 }
 
 /** The files of a command, and the state of the ring afterwards. */
@@ -107,8 +108,9 @@ async function showUndo(context: CommandContext, client: RingClient, change: Cha
   if (!mayUndo(change)) {
     context.remark(
       change.status.undoBytes === undefined
-        ? "`ring undo` cannot take this back: the ring keeps no older versions now"
-        : "`ring undo` would take back an older command, as it cannot restore files of a bucket",
+        ? "`ring undo` cannot undo this: the ring keeps no older versions now"
+        : "This cannot be undone, as the ring keeps no older versions of files in a bucket. " +
+          "`ring undo` would undo an earlier command",
     );
     return false;
   }
@@ -116,21 +118,23 @@ async function showUndo(context: CommandContext, client: RingClient, change: Cha
   const { secret } = await context.connectOptions();
   const { deploy, status } = change;
   if (secret?.user !== undefined && !(deploy && status.undoesForKeys)) {
-    context.print(`to take this back, with the ring's secret: ring undo ${commandId}`);
+    context.print(`to undo this, with the ring's secret: ring undo ${commandId}`);
     return true;
   }
   // A server that lacks files cannot tell what is lost. Its stand-in would do the undo.
   const lost = standInsOf(status).length > 0 ? [] : await findLost(client, commandId);
   if (lost.length === 0) {
-    context.print(`to take this back: ring undo ${commandId}`);
+    context.print(`to undo this: ring undo ${commandId}`);
     return true;
   }
   const files = countText(lost.length, "file");
-  context.warn(`There was no room for the older versions of ${files}${namesText(lost)}`);
+  context.warn(
+    `There was no disk space to keep the older versions of ${files}, so undo cannot restore them${namesText(lost)}`,
+  );
   const command = deploy?.isSite
     ? restoreCommandOf({ id: commandId, folder: deploy.folder })
     : `ring undo ${commandId}`;
-  context.print(`to take back the rest: ${command}`);
+  context.print(`to undo the rest: ${command}`);
   return false;
 }
 
@@ -142,11 +146,11 @@ function showKept(context: CommandContext, { status, names, deleted, isGone }: C
   const [name = "", other] = names;
   const purged = isGone && other === undefined ? shellWord(name) : "NAME";
   const time = status.keepAtLeastMs === undefined
-    ? "until they expire or new files need the room"
-    : `and keep their room until ${dateText(new Date(Date.now() + status.keepAtLeastMs))} (--keep-at-least)`;
+    ? "until they expire or new files need the disk space"
+    : `and use disk space until ${dateText(new Date(Date.now() + status.keepAtLeastMs))} (--keep-at-least)`;
   context.remark(
     `The deleted ${sizeText(bytes)} stay on the servers for \`ring undo\`, ${time}; ` +
-      `\`ring purge ${purged} --deleted\` frees it now`,
+      `\`ring purge ${purged} --deleted\` frees the space now`,
   );
 }
 

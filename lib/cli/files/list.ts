@@ -24,7 +24,8 @@ import { readPrefix } from "../flags/ring_names.ts";
 const sizeColumns = 7;
 
 /** The end of a message about a server that {@linkcode mayLack} files. */
-export const partialText = "the server lacks files that only a server which is off has. See: ring status";
+export const partialText =
+  "this server lacks some files, which only a server that is off has. Start that server, or see `ring status`";
 
 /** `ring list`. */
 export const listCommand: Command<ListOptions> = {
@@ -96,7 +97,10 @@ function listFiles(
       context.print(`${sizeText(bytes).padStart(sizeColumns)}  in ${numberText(count)} files`);
     }
     if (unavailable > 0) {
-      context.warn(`No live server has the content of ${countText(unavailable, "listed file")}. See: ring status`);
+      context.warn(
+        `No live server has the content of ${countText(unavailable, "listed file")}. ` +
+          "Run `ring status` to see what to do",
+      );
     }
     return { json: { prefix, files, ...warnIfPartial(context, await client.status(), [prefix]) } };
   });

@@ -21,6 +21,7 @@ import { reachableAddresses } from "../../protocol/wire/entrances.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { mountsMax } from "../../protocol/wire/status_messages.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
@@ -122,7 +123,7 @@ async function listMounts(context: CommandContext): Promise<JsonFields> {
     context.print(`${folder}  ${bucket}`);
   }
   if (mounts.length === 0) {
-    context.remark("No folder is mounted: ring mount films/ s3://HOST/BUCKET");
+    context.remark("No folder is mounted. To mount one: ring mount films/ s3://HOST/BUCKET");
   }
   return { mounts };
 }
@@ -175,7 +176,9 @@ async function assertAllCanMount(context: CommandContext): Promise<void> {
     try {
       const { mounts } = await client.status();
       if (mounts !== undefined) continue;
-      throw new LocalError(`Cannot mount a folder, as ${describeAbsence("mounts", address)}: update it`);
+      throw new LocalError(
+        `Cannot mount a folder, as ${describeAbsence("mounts", localAddressOf(address))}: upgrade it`,
+      );
     } finally {
       client.close();
     }
@@ -191,10 +194,15 @@ async function assertFree(
   if (mounts.includes(folder)) return;
   const other = mounts.find((name) => name.startsWith(folder) || folder.startsWith(name));
   if (other !== undefined) {
-    throw new LocalError(`Cannot mount ${folder}, as ${other} is mounted: ring unmount ${other}`);
+    throw new LocalError(
+      `Cannot mount ${folder}, as ${other} is mounted, and mounts cannot overlap. ` +
+        `Choose another folder, or first run: ring unmount ${other}`,
+    );
   }
   if (mounts.length >= mountsMax) {
-    throw new LocalError(`Cannot mount ${folder}: ${mountsMax} folders are mounted already`);
+    throw new LocalError(
+      `Cannot mount ${folder}: ${mountsMax} folders are mounted already, which is the limit. Unmount one first`,
+    );
   }
   for await (const _ of client.list(folder)) {
     throw new LocalError(

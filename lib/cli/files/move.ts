@@ -67,7 +67,7 @@ async function readRoute(context: CommandContext, value: FlagValue): Promise<Rou
     const name = isFolderName(newText) ? to + basename(from) : to.slice(0, -1);
     if (`${name}/` === from) throw value.error("The file has that name already");
     if (await context.ask((client) => hasFiles(client, `${name}/`))) {
-      throw new LocalError(`${quoteText(name)} is a folder: to move the file into it, add a slash`);
+      throw new LocalError(`${quoteText(name)} is a folder: to move the file into it, add a slash to its name`);
     }
     return { from: from.slice(0, -1), to: name };
   }
@@ -116,7 +116,7 @@ export async function moveFiles(
     if (lacking !== undefined) {
       throw new RingError(
         "unavailable",
-        `Nothing was moved, as no live server has ${quoteText(lacking.name)}. See: ring status`,
+        `Nothing was moved, as no live server has ${quoteText(lacking.name)}. Run \`ring status\` to see what to do`,
       );
     }
     const marked = isFolder ? await listMarked(client, { folder: from, mounts: status.mounts }) : [];
@@ -201,7 +201,10 @@ async function assertProtected(
 ): Promise<void> {
   // Servers keep moved files private, except those of older releases.
   if (!keepsPrivate && await isPrivate(client, from) && !await isPrivate(client, to)) {
-    throw new LocalError(`Cannot move ${from}, as it is private, and everybody could read the files in ${to}`);
+    throw new LocalError(
+      `Cannot move ${from}, as it is private, and everybody could read the files in ${to}. ` +
+        "Make the destination private first, with `ring private`",
+    );
   }
   const rules = records.find(({ name }) => isHeadersFile(name));
   if (rules === undefined || !mounts.some((folder) => to.startsWith(folder))) return;

@@ -7,6 +7,7 @@ import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { indexName } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { addMounted, ruledFolders } from "../../sync/access/readers_report.ts";
 import { confirmExempted } from "../../sync/deploy/exempted_files.ts";
@@ -142,17 +143,17 @@ export function showPreview(context: CommandContext, { outcome, sha256, folder, 
   const mayShowLiveSite = (url: URL) => runsWorkers(url) && !isPreviewHost(url.host);
   if (hasWorker && urls.some((url) => mayShowLiveSite(new URL(url)))) {
     context.warn(
-      "This site has a service worker, which can show the live site in place of the preview: " +
-        "open the address in a private window",
+      "This site has a service worker, which can show the live site in place of the preview: open the URL in a " +
+        "private window",
     );
   }
   context.print(`to make this live, within a week: ring publish ${id}`);
   for (const url of urls) context.print(url);
   if (urls.length === 0) {
     const reason = status.site === undefined
-      ? `The server at ${status.address} shows no sites`
-      : `This folder is outside the site's folder ${status.site}`;
-    context.warn(`${reason}, so there is no address`);
+      ? `The server at ${localAddressOf(status.address)} serves no site`
+      : `This folder is outside the site folder ${status.site}`;
+    context.warn(`${reason}, so the preview has no URL`);
   }
   const [preview] = urls;
   return { ...outcome, json: { ...outcome.json, id, preview, address: status.address } };

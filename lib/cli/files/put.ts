@@ -124,7 +124,7 @@ async function putFiles(context: CommandContext, options: PutOptions): Promise<O
   const { site, ...privacy } = known ?? {};
   const page = uploads.putNames.find((name) => isPage({ name }) && !isPublished(privacy, name));
   if (site !== undefined && page !== undefined && !options.prefix) {
-    context.remark(`Visitors cannot read ${page}, as it is outside the site's folder. To publish it, add --to ${site}`);
+    context.remark(`Visitors cannot read ${page}, as it is outside the site folder. To publish it, add --to ${site}`);
   }
   const published = site !== undefined && isUnplaced
     ? uploads.putNames.filter((name) => isPublished(privacy, name))

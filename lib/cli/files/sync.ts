@@ -104,7 +104,7 @@ async function syncFolder(context: CommandContext, wanted: SyncOptions): Promise
   await context.connectOptions();
   using watched = await watch(context, wanted);
   using _ = context.followServers();
-  context.print(`watching ${wanted.folder}; Ctrl-C ends this`);
+  context.print(`watching ${wanted.folder}; Ctrl-C stops this`);
   let retryMs = retryMsMin;
   let reported = "";
   for (;;) {
@@ -163,7 +163,7 @@ async function assertIsSite(
   const isOther = name !== site && nameError(name.slice(0, -1)) === undefined && !isInternalFile(name) &&
     !(await context.ask((client) => client.list(name).next())).done;
   if (!isOther && statOf(join(folder, internalFolder)) === undefined) return;
-  const reason = isOther ? `the ring has a folder ${name}` : "it is a mirror";
+  const reason = isOther ? `the ring has a folder ${name}` : "it is a mirrored folder";
   throw new LocalError(
     `Nothing was synced: ${quotePath(folder)} would replace the site, and be public, but ${reason}. ` +
       `If it is the site, add --to ${site}${isOther ? `; otherwise --to ${shellWord(name)}` : ""}`,
@@ -226,12 +226,12 @@ async function awaitRest(
   const lack = describeMissing(plan, { sides, prefix });
   if (lack !== undefined) {
     throw new LocalError(
-      `Nothing was synced, as ${quotePath(folder)} ${lack}: perhaps a program is building it; ` +
-        "to delete files all the same, leave out --watch",
+      `Nothing was synced, as ${quotePath(folder)} ${lack}: perhaps a program is building it; to delete files ` +
+        "anyway, leave out --watch",
     );
   }
   const names = namesText([...incomplete].map(({ name }) => name));
-  if (names !== "") context.remark(`Left out until they are complete${names}`);
+  if (names !== "") context.remark(`Skipped until they are completely written${names}`);
   return undefined;
 }
 

@@ -76,7 +76,7 @@ function unreadableText(unreadable: readonly UnreadableFile[]): string {
   const names = namesText(unreadable.map(({ path }) => path));
   const remedy = unreadable.some(({ name }) => hasRules(name))
     ? repairAdvice
-    : `Correct the permissions with chmod or chown, or list what is no part of the site in ${ignoreFileName}`;
+    : `Correct the permissions with chmod or chown, or list files that are not part of the site in ${ignoreFileName}`;
   return `the site needs files that cannot be read${names}. ${remedy}`;
 }
 
@@ -105,8 +105,8 @@ export async function previewSync(context: CommandContext, sync: PlannedSync): P
   const { wanted, wanted: { folder, prefix }, seen: { found, status, listed }, plan, uploads } = sync;
   if (!canChange(status, [{ name: prefix }])) {
     const reason = status.changes === undefined
-      ? `${describeAbsence("changes")}; update it`
-      : `files in a bucket, such as ${prefix}, cannot change at one moment`;
+      ? `${describeAbsence("changes")}; upgrade it`
+      : `files in a bucket, such as ${prefix}, cannot change atomically`;
     throw new RingError("failed", `Cannot make a preview: ${reason}`);
   }
   uploads.reportFound(found);
@@ -143,7 +143,9 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
   if (inheriting.length > 0 && mayAsk({ yes: wanted.yes })) {
     assertAccepted(await judgeSync(context, sync));
     if (!askYesNo(`A rule in _headers is gone. Let ${inherited}?`)) {
-      throw new LocalError("Nothing was synced. Put the rule back; if it is meant to go, add --yes");
+      throw new LocalError(
+        "Nothing was synced. Put the password rule back into _headers; to remove it anyway, add --yes",
+      );
     }
   }
   const [steps, deploy] = [stepsOf(sync), { folder: prefix, ...optional("since", status.deployed) }];
@@ -164,7 +166,7 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
   }
   const opensNew = plan.mayBeNoSite && putNames.length > 0;
   if (opensNew) {
-    uploads.warn([`${quotePath(folder)} has no index.html, but has gone to the public site. ${otherFolderAdvice}`]);
+    uploads.warn([`${quotePath(folder)} has no index.html, but was deployed to the public site. ${otherFolderAdvice}`]);
   }
   const [put, gone, same] = [putNames.length, deleted.length, plan.sameCount].map(numberText);
   const summary = `${folder}: ${put} put, ${gone} deleted, ${same} unchanged${prefix && ` in ${prefix}`}`;

@@ -44,7 +44,9 @@ export class Tally {
   reportRepeated(): void {
     const names = [...this.#withoutSpace.values()].flat();
     this.#withoutSpace.clear();
-    if (names.length > 0) this.#report.warn(`No room for ${countText(names.length, "more file")}${namesText(names)}`);
+    if (names.length > 0) {
+      this.#report.warn(`No disk space for ${countText(names.length, "more file")}${namesText(names)}`);
+    }
   }
 
   #noteFailure(file: object, error: unknown): Failure {

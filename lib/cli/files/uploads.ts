@@ -187,7 +187,7 @@ export class Uploads {
         this.#isRefused = doneCount === 0 && !this.canRetry;
       } else this.#unreachable = describeFailure(error);
     }
-    const advice = `Run the command again${this.#lacksSpace ? " when there is room" : ""}`;
+    const advice = `Run the command again${this.#lacksSpace ? " when there is disk space" : ""}`;
     this.#tally.reportRepeated();
     if (isWhole && (this.canRetry || left.length > 0)) {
       const changed = doneCount === 0 ? "Nothing was changed" : `Only ${countText(doneCount, fileWords)} changed`;

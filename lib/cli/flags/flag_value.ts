@@ -64,7 +64,9 @@ export class FlagValue {
   wholeNumber({ min, max }: Range): number {
     const number = /^[0-9]{1,15}$/.test(this.text) ? Number(this.text) : NaN;
     if (number >= min && number <= max) return number;
-    const hint = parseAddress(this.text) === undefined ? "" : "; the host has a flag of its own";
+    const hint = parseAddress(this.text) === undefined
+      ? ""
+      : "; give the host separately, with its own flag, such as --ip";
     throw this.mustBe(`a whole number from ${min} to ${max}`, hint);
   }
 
@@ -106,7 +108,9 @@ export class FlagValue {
   host(): string {
     const host = parseHost(this.text);
     if (host !== undefined) return host;
-    const hint = parseAddress(this.text) === undefined ? "" : "; the port has a flag of its own";
+    const hint = parseAddress(this.text) === undefined
+      ? ""
+      : "; give the port separately, with its own flag, such as --port";
     throw this.mustBe("an IP address or a host name", hint);
   }
 

@@ -157,7 +157,9 @@ function reportRotation(
   }
   if (rotation.held.length === 0) return {};
   for (const path of rotation.held) context.warn(heldText(path));
-  context.warn("That backup stays. If the deletion was right, run this command once with --yes");
+  context.warn(
+    "That backup is kept beyond --keep. If the files were deleted on purpose, run this command once with --yes",
+  );
   return { heldBackups: rotation.held };
 }
 
@@ -203,5 +205,5 @@ function lackOf({ ring: { status: { members, compared, completeness } } }: NextF
 /** Asks before a dated backup gets today's files. The shell may have completed the name of the folder around it. */
 function confirmOverwrite(folder: string): void {
   if (askYesNo(`${folder} is an earlier backup. Replace its files with those of today?`)) return;
-  throw new LocalError(`No backup was made. For a new one, type: ring backup ${shellWord(dirname(folder))}`);
+  throw new LocalError(`No backup was made. For a new one, run: ring backup ${shellWord(dirname(folder))}`);
 }

@@ -54,7 +54,8 @@ export async function withTimeOfId(
 /** The sentences that offer the time in an ID instead of the ID. */
 export function adviseTimeOfId(id: string, { retry }: Retry): string {
   const line = retry(`--at ${new Date(timeBeforeId(id)).toISOString()}`);
-  return `Versions of that time were dropped, and the log lacks their writes. Try the time in the ID: ${line}`;
+  return "Versions from that time were evicted, so the log is incomplete. " +
+    `Try the time at which the command ran: ${line}`;
 }
 
 /** The last moment before a command has begun, in milliseconds since 1970. */

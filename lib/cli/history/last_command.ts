@@ -12,7 +12,7 @@ export async function noteLastCommand(context: CommandContext, what: string): Pr
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
     context.warn(
-      `The ring could not log this command, so \`ring undo\` would take back an earlier one. ${error.message}`,
+      `The ring could not log this command, so \`ring undo\` would undo an earlier one. ${error.message}`,
     );
   }
 }

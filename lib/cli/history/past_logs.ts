@@ -21,7 +21,8 @@ export async function nameLogs(report: Pick<Report, "warn">, past: PastName): Pr
   for (const name of [`${past.name}-wal`, `${past.name}-journal`]) {
     if (await findContent({ ...past, name }) === undefined || !await wasDatabase(past)) continue;
     report.warn(
-      `This database had the log ${quoteText(name)} then. Get that with the same --at, or rows may be missing`,
+      `At that time, this database had the log file ${quoteText(name)}. ` +
+        "Download it too, with the same --at, or rows may be missing",
     );
   }
 }

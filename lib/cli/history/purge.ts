@@ -1,6 +1,7 @@
 /** `ring purge`: deletes a file, or the files of a folder, with all versions (`lib/sync/purge.ts`). */
 import type { ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
 import { isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { countText } from "../../runtime/counts.ts";
@@ -97,7 +98,7 @@ export async function purge(
   if (isFolder && !yes) {
     noteMirrors();
     const files = `${countText(names.length, "file")}${namesText(names)}`;
-    confirmDeletion(`${files} with all older versions, for good`, "deleted");
+    confirmDeletion(`${files} with all older versions, permanently`, "deleted");
   }
   const results = isFolder
     ? purgeFolder(context, { folder: name, names })
@@ -111,7 +112,10 @@ export async function purge(
   const away = members.filter((one) => !isLive(one) && !context.unreached?.has(one.address)).map((one) => one.address);
   if (away.length > 0) {
     const what = isFolder ? "files" : "file";
-    context.warn(`These servers are not running, and will delete the ${what} when they return: ${away.join(", ")}`);
+    context.warn(
+      `These servers are not running, and will delete the ${what} when they return: ` +
+        `${away.map(localAddressOf).join(", ")}`,
+    );
   }
   noteMirrors();
   context.warn(copiesElsewhere);
@@ -122,7 +126,11 @@ export async function purge(
 /** Advises purging only those earlier names that no other file has had. */
 async function warnOfEarlierNames(context: CommandContext, earlier: readonly EarlierName[]): Promise<void> {
   const { own, shared } = Object.groupBy(earlier, ({ isShared }) => isShared ? "shared" : "own");
-  if (own) context.warn(`Earlier names keep a copy until you purge them, too${namesText(own.map(({ name }) => name))}`);
+  if (own) {
+    context.warn(
+      `Copies remain under earlier names, until you purge those, too${namesText(own.map(({ name }) => name))}`,
+    );
+  }
   if (shared === undefined) return;
   const { keepMs = keepMsDefault } = await context.status();
   const until = new Date(keepMs + shared.reduce((last, { leftAt }) => Math.max(last, leftAt), 0));
@@ -148,7 +156,12 @@ async function confirmSeveral(
       : "deleted";
     context.warn(`  ${sizeText(size)} of ${dateText(new Date(stampMillis(stamp)))}, ${state}`);
   }
-  if (!dryRun) confirmDeletion(`all that ${quoteText(name)} has of these ${files.length} files, for good`, "purged");
+  if (!dryRun) {
+    confirmDeletion(
+      `all versions of these ${files.length} files under the name ${quoteText(name)}, permanently`,
+      "purged",
+    );
+  }
 }
 
 /** The mirrors, running or not, whose folders have one of these names. */
@@ -168,8 +181,8 @@ function mirrorLines(mirrors: readonly ListedMirror[], place: string): readonly 
     return `  on ${nameMirror(mirror)}: rm -r ${copies}`;
   });
   return [
-    `These mirrors take what is purged out of their folders, and keep a copy in ${asideFolder}/ for ${asideDays} days ` +
-    "(those of older releases keep none). To remove it, once a mirror has caught up:",
+    `These mirrors remove the purged files from their folders, but keep a copy in ${asideFolder}/ for ${asideDays} ` +
+    "days (those of older releases keep none). To remove that copy, wait until the mirror has caught up, and run:",
     ...commands,
   ];
 }

@@ -183,7 +183,7 @@ async function undo(
       throw new RingError("conflict", `${mirrorSaveText(command)}; \`ring log\` shows the others`);
     }
     const when = formatAgo(Date.now() - undone.until);
-    context.print(`takes back ${command}, ${when}: ${describeCommand(undone)}`);
+    context.print(`undoing ${command}, ${when}: ${describeCommand(undone)}`);
   }
   if (rival !== undefined) await confirmChoice(context, { command, rival, asks: mayAsk({ yes, dryRun }) });
   const json = { id: command };
@@ -216,8 +216,8 @@ async function confirmChoice(
   const other = mayAsk() ? await context.askPast((client) => findCommand(client, rival)) : undefined;
   if (other === undefined) return;
   context.warn(`This machine has also run ${rival}, ${formatAgo(Date.now() - other.until)}: ${describeCommand(other)}`);
-  if (!asks || askYesNo(`Take back ${command}?`)) return;
-  throw new LocalError(`Nothing was undone. For the other one, type \`ring undo ${rival}\``);
+  if (!asks || askYesNo(`Undo ${command}?`)) return;
+  throw new LocalError(`Nothing was undone. To undo the other command, run \`ring undo ${rival}\``);
 }
 
 /** The plan of an undo or a restore. It keeps each file that may be the only copy of one that cannot come back. */
@@ -345,10 +345,10 @@ function confirmMirrors(
     return count === 0 ? [] : [`  ${folder}: ${files}, mirrored at ${mirrors.map(nameMirror).join(", ")}`];
   });
   if (lines.length === 0) return;
-  for (const line of ["This restore also takes back the work in mirrored folders:", ...lines]) context.warn(line);
+  for (const line of ["This restore also reverts the changes in mirrored folders:", ...lines]) context.warn(line);
   if (!asks || askYesNo("Restore these folders, too?")) return;
   throw new LocalError(
-    "Nothing was restored. Name a folder or a file instead, or take back one command: `ring log` shows them",
+    "Nothing was restored. Name a folder or a file instead, or undo one command: `ring log` shows them",
   );
 }
 
@@ -440,15 +440,15 @@ function obstacleTo({ item, changed, lost, moved }: PlannedStep): RingError | un
   const name = quoteText(item);
   if (moved) {
     const text = lost
-      ? "it may be the only copy of a file that cannot come back; you can move or delete it"
-      : "it was moved out of a bucket, and is the only copy; you can move it back";
+      ? "it may be the only copy of a file that cannot be restored; you can move or delete it"
+      : "it was moved out of a bucket, and is the only copy; to undo that, move it back with `ring move`";
     return new RingError("conflict", `${name} stays as it is: ${text}`);
   }
   if (changed) {
     return new RingError("conflict", `${name} stays as it is: it was changed again since then`);
   }
   if (!lost) return undefined;
-  return new RingError("notFound", `${name} cannot come back: this server has no version of it from that time`);
+  return new RingError("notFound", `${name} cannot be restored: this server has no version of it from that time`);
 }
 
 /** Names the other servers after a version was not found: each drops versions by its own space. */
@@ -457,7 +457,7 @@ async function suggestOtherServers(context: CommandContext): Promise<void> {
   const others = members.filter((member) => member.id !== id && member.status === "alive");
   if (others.length === 0) return;
   const flags = others.map(({ address }) => flagsOfServer(address));
-  context.warn(`A server with more room may still have that version. To ask it, add ${flags.join(", or ")}`);
+  context.warn(`A server with more disk space may still have that version. To ask it, add ${flags.join(", or ")}`);
 }
 
 /** The name of a file with its size, or the name of a folder. */
@@ -494,8 +494,9 @@ function stepOf({ item: name, replaces, to, more }: PlannedStep): Step {
     : { type: "restore", name, replaces, version: to };
 }
 
-const fullText = "Nothing was changed, and the older versions stay: delete other files, " +
-  "or give the server more room (--max-bytes, or a larger disk), and run this again";
+const fullText =
+  "Nothing was changed, and the older versions stay: delete other files, or give the server more disk space " +
+  "(--max-bytes, or a larger disk), and run this again";
 
 /** Carries out the steps of a plan. Files that others have changed since then stay, and are named. */
 export async function carryOut(

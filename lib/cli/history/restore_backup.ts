@@ -58,7 +58,7 @@ export async function restoreBackup(
   if (!status.changes || !status.keepsPrivate) {
     throw new RingError(
       "failed",
-      `Cannot restore permissions and types, as ${describeAbsence("keepsPrivate")}: update it first`,
+      `Cannot restore permissions and types, as ${describeAbsence("keepsPrivate")}: upgrade it first`,
     );
   }
   // A dry run also tests the backup.

@@ -30,7 +30,9 @@ export async function restoreLost(
   const byHash = Map.groupBy(backed, ({ sha256 }) => sha256);
   const lost = await context.ask((client) => listLost(client, name));
   if (lost.length === 0) {
-    context.warn("The server has found no lost files here: `ring verify` looks for them");
+    context.warn(
+      "Nothing to restore: the server knows of no lost files at this path. Run `ring verify` to check all files",
+    );
   }
   const restored: string[] = [];
   const missing: string[] = [];

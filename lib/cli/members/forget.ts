@@ -3,6 +3,7 @@ import { RingError } from "../../client/ring_error.ts";
 import type { Forgotten, StatusAnswer } from "../../protocol/requests.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { countText } from "../../runtime/counts.ts";
 import { agrees, askYesNo, declines, mayAsk } from "../../runtime/question.ts";
@@ -55,10 +56,12 @@ async function forget(context: CommandContext, name: string, { yes }: { yes: boo
     // A ring may be unable to list its files until this very server is forgotten.
     if (!(error instanceof RingError)) throw error;
     if (!isServer) {
-      if (error.kind === "unavailable") context.warn("If this cannot wait, type `ring secret change`");
+      if (error.kind === "unavailable") {
+        context.warn("Nothing was revoked. If this cannot wait, run `ring secret change`");
+      }
       throw error;
     }
-    context.warn(`If a computer has this name, too, repeat the command. ${error.message}`);
+    context.warn(`Cannot check for a computer of that name. If there is one, repeat the command. ${error.message}`);
   }
   const computers = first === undefined ? [] : [first];
   for (const other of first?.sameMachine ?? []) {
@@ -83,9 +86,10 @@ function confirmLoss(
   const files = isAlone ? lacking : onlyAt.find(({ id }) => meant.includes(id))?.files ?? 0;
   if (files === 0) return;
   context.warn(
-    `About ${countText(files, ["file is", "files are"])} only on ${name}. Keep its data folder, or start it again`,
+    `About ${countText(files, ["file is", "files are"])} only on ${name}. ` +
+      "Keep its data folder, or start that server again",
   );
-  if (declines("Forget it all the same?", { yes })) throw new LocalError("Nothing was forgotten");
+  if (declines("Forget it anyway?", { yes })) throw new LocalError("Nothing was forgotten");
 }
 
 async function forgetComputer(context: CommandContext, name: string): Promise<Forgotten | undefined> {
@@ -97,7 +101,7 @@ async function forgetComputer(context: CommandContext, name: string): Promise<Fo
   });
   if (forgotten === undefined) return undefined;
   const { names, verdict, lines } = forgotten;
-  context.print(`forgot the computer ${names.join(", also called ")}: its key, logins and invitations have ended`);
+  context.print(`forgot the computer ${names.join(", also called ")}: its key, logins and invitations are revoked`);
   for (const line of lines) {
     if (context.isQuiet && verdict !== "enough") context.warn(line);
     else context.print(line);
@@ -108,8 +112,8 @@ async function forgetComputer(context: CommandContext, name: string): Promise<Fo
 /** Replaces the "enough" of a server without `listsAccess`. That is its first line. */
 function withDoubt(forgotten: Forgotten, server: string): Forgotten {
   const lines = [
-    "The ring cannot tell whether that is enough. To be safe, type `ring secret change`:",
-    `  ${describeAbsence("listsAccess", server)}.`,
+    "The ring cannot tell whether that is enough. To be safe, run `ring secret change`:",
+    `  ${describeAbsence("listsAccess", localAddressOf(server))}.`,
     ...forgotten.lines.slice(1),
   ];
   return { ...forgotten, verdict: "unknown", lines };
@@ -118,13 +122,13 @@ function withDoubt(forgotten: Forgotten, server: string): Forgotten {
 async function forgetServer(context: CommandContext, name: string): Promise<JsonFields> {
   const { id, address } = await context.ask((client) => client.forget(name)).catch((error) => {
     if (!(error instanceof RingError && error.kind === "notFound")) throw error;
-    const advice = "`ring access` lists servers and computers. A key ends with `ring key remove`, " +
-      "and a laptop that has joined with the secret ends with `ring secret change`";
+    const advice = "`ring access` lists servers and computers. To revoke a key, run `ring key remove`. " +
+      "To revoke a computer that has joined with the secret itself, run `ring secret change`";
     throw new RingError("notFound", `${error.message}. ${advice}`, { cause: error });
   });
-  context.print(`forgot ${address}, ${id}`);
+  context.print(`forgot ${address && localAddressOf(address)}, ${id}`);
   if ((await context.connectOptions()).secret !== undefined) {
-    context.remark("That machine still has the secret, and can return. If it was stolen: ring secret change");
+    context.remark("That machine still has the secret, and can return. If it was stolen, run: ring secret change");
   }
   await noteLastCommand(context, `forget ${name}`);
   return { id, address };

@@ -14,7 +14,7 @@ import { formatMoment, formatSize } from "../../status/units.ts";
 import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
 
 /** Why a client with a key gets no health: it would name files and machines. */
-export const needsSecretText = "Whether all is well is shown only with the ring's secret, not with a key";
+export const needsSecretText = "The health of the ring is shown only with the ring's secret, not with a key";
 
 /** Reads the mirrors and the backups that the owner has not dismissed. */
 export async function readShownList(client: RingClient, status: StatusAnswer): Promise<MirrorList> {
@@ -49,7 +49,7 @@ export function healthIn(
 export async function dismissProblem(client: RingClient, id: string): Promise<Problem> {
   if (client.secret?.user !== undefined) throw new RingError("forbidden", needsSecretText);
   const { health } = await client.status({ withHealth: true });
-  if (health === undefined) throw new RingError("failed", `${describeAbsence("health", "This server")}: update it`);
+  if (health === undefined) throw new RingError("failed", `${describeAbsence("health", "This server")}: upgrade it`);
   const problem = health.problems.find((problem) => problem.id === id);
   if (problem === undefined) {
     throw new RingError("failed", `No problem has the ID ${quoteText(id)} now: \`ring status\` shows the IDs`);
@@ -58,21 +58,26 @@ export async function dismissProblem(client: RingClient, id: string): Promise<Pr
   return problem;
 }
 
-/** The space of each server, a line for each that does not have everything, and one for the least safe file. */
+/** The space of each server, a line for each that does not have everything, and one for the number of copies. */
 export function holdingLines({ servers, copies }: Health): string[] {
-  const count = copies === undefined ? "unknown for" : `${copies} of`;
   return [
     ...servers.flatMap(({ name, freeBytes }) =>
-      freeBytes === undefined ? [] : `room     ${formatSize(freeBytes)} free on ${name}`
+      freeBytes === undefined ? [] : `room     ${formatSize(freeBytes)} of disk space free on ${name}`
     ),
     ...servers.filter(({ has }) => has !== "everything").map(({ name, text }) => `server   ${name}: ${text}`),
-    `copies   ${count} the least safe file`,
+    `copies   ${copiesText(copies)}`,
     ...servers.flatMap(({ name, unreachedPort: port }) =>
       port === undefined
         ? []
         : `note     no other server has ever reached port ${port} of ${name}. If visitors cannot either, open it in the firewall`
     ),
   ];
+}
+
+/** `copies` is the lowest number of copies that any file has. */
+function copiesText(copies: number | undefined): string {
+  if (copies === undefined) return "unknown for some files";
+  return copies === 0 ? "0 of some files" : `${copies} or more of every file`;
 }
 
 /** The verdict: that all is well, or the problems. */

@@ -68,11 +68,11 @@ function confirmCutOff(context: CommandContext, { status, yes }: { status: Statu
   if (isHidden(status.address) || hidden.length === 0 || !others.some(isLive)) return;
   if (reachableAddresses(others).some((address) => isAsReachable(address, status.address))) return;
   context.warn(
-    `This is the last server that hidden servers can connect to: ${hidden.map(nameOf).join(", ")}. Without it, they ` +
-      "are cut off from other networks. If you have opened the firewall of one of them, restart that server first: it " +
-      "then stops hiding",
+    `This is the last server that these hidden servers can connect to: ${hidden.map(nameOf).join(", ")}. Without ` +
+      "it, they are cut off from other networks. " +
+      "If you have opened the firewall for one of them, restart that server first, so that it accepts connections",
   );
-  if (declines("Stop it all the same?", { yes })) throw new LocalError("Nothing was stopped");
+  if (declines("Stop it anyway?", { yes })) throw new LocalError("Nothing was stopped");
 }
 
 async function leave(context: CommandContext, { client, yes }: { client: RingClient; yes: boolean }): Promise<Outcome> {
@@ -82,19 +82,21 @@ async function leave(context: CommandContext, { client, yes }: { client: RingCli
     context.warn(
       `All other servers are off: ${others.map(nameOf).join(", ")}. Only this one may have the newest files`,
     );
-    if (declines("Stop it all the same?", { yes })) throw new LocalError("Nothing was stopped");
+    if (declines("Stop it anyway?", { yes })) throw new LocalError("Nothing was stopped");
   } else if (yes && others.length > 0 && !others.some(({ status }) => status === "alive")) {
     context.warn(
       "The other servers are full, or still fetching files. Keep the data folder: it may have the only copies",
     );
   }
   await client.leave({ safely: !yes });
-  context.print(`${client.address} leaves the ring`);
+  context.print(`${localAddressOf(client.address)} leaves the ring`);
   if (!await closesWithin(client, unexplainedMs)) {
     context.remark("Waiting until it has finished its downloads and other requests");
     if (!await closesWithin(client, stopMsMax)) context.warn("The server may still be running: see `ring status`");
   }
-  context.remark("This server counts as a problem until it is back. If it is gone for good: ring forget ADDRESS");
+  context.remark(
+    "`ring status` reports this server as a problem until it is back. If it is gone for good: ring forget ADDRESS",
+  );
   return { json: { address: client.address } };
 }
 
@@ -121,7 +123,7 @@ async function chooseServer(context: CommandContext, { asks }: { readonly asks: 
     const [address, ...others] = error instanceof RingError ? await findRunningHere(context, ring) : [];
     if (address === undefined || others.length > 0) throw error;
     if (asks && !askYesNo(`Stop ${address}, this machine's server of the ring that you have joined?`)) {
-      throw new LocalError("Nothing was stopped. To stop using that ring on this machine, type `ring join --forget`");
+      throw new LocalError("Nothing was stopped. To stop using that ring on this machine, run `ring join --forget`");
     }
     await context.useSecret(ring.secret);
     context.useServers([address]);

@@ -79,7 +79,7 @@ async function showStatus(
     ];
     for (const line of lines) context.print(line);
     for (const address of answer.site === undefined ? [] : answer.older ?? []) {
-      context.warn(`${describeAbsence("keepsSite", address)}: update it`);
+      context.warn(`${describeAbsence("keepsSite", localAddressOf(address))}: upgrade it`);
     }
     const exposed = await findExposed(client, answer);
     for (const place of exposed) context.warn(exposedText(place, answer));
@@ -139,11 +139,11 @@ async function findExposed(client: RingClient, status: StatusAnswer): Promise<re
 
 function exposedText(place: string, { site }: StatusAnswer): string {
   const what = place === "" || isFolderName(place)
-    ? "the repository of restic in"
-    : "the state of Terraform, with its passwords, in";
+    ? "the restic repository in"
+    : "the Terraform state, with its passwords, in";
   const places = place === "" ? repositoryParts : [place];
   const remedy = site === undefined ? `ring private ${places.map(shellWord).join(" ")}` : "move it to a private folder";
-  return `Everybody can read ${what} ${place || "/"}; to close it: ${remedy}`;
+  return `Everybody can read ${what} ${place || "/"}; to protect it: ${remedy}`;
 }
 
 /** The lines of a status, for people. */
@@ -153,7 +153,9 @@ export function statusLines(answer: StatusAnswer): string[] {
   return [
     ...memberLines(answer),
     "",
-    ...(readOnly === undefined ? [] : [`disk     full: this server accepts no files until there is space${missing}`]),
+    ...(readOnly === undefined
+      ? []
+      : [`disk     full: this server accepts no files until there is disk space${missing}`]),
     ...(compared === undefined || readOnly
       ? []
       : [`joining  ${countText(compared, "file")} compared with another server so far`]),
@@ -169,7 +171,7 @@ export function statusLines(answer: StatusAnswer): string[] {
     `digest   ${digest.slice(0, digestDigits)}`,
     ...(certifiedUntil === undefined
       ? []
-      : [`https    its certificate is valid to ${dayOf(new Date(certifiedUntil))}`]),
+      : [`https    its certificate is valid until ${dayOf(new Date(certifiedUntil))}`]),
     `version  ${version}`,
     ...oldServers(answer.members).map(({ name, address, version }) =>
       `old      ${name ?? localAddressOf(address)} runs ${version}, and others ${
@@ -180,8 +182,10 @@ export function statusLines(answer: StatusAnswer): string[] {
 }
 
 function droppedLine({ versions, bytes, lastAt }: DroppedEarly): string {
-  return `dropped  ${countText(versions, "older version")} (${sizeText(bytes)}) ` +
-    `early to make room, the last on ${dateText(new Date(lastAt))}`;
+  return `dropped  ${countText(versions, "older version")} (${
+    sizeText(bytes)
+  }) early to free disk space, the last on ` +
+    `${dateText(new Date(lastAt))}`;
 }
 
 /** A line for each mirror, with its stuck files below it; one for each backup; and the latest events. */
@@ -202,7 +206,7 @@ function mirrorLines({ mirrors, events, backups }: MirrorList): string[] {
 /** A table of the servers. It has columns for web addresses and for hidden servers, if there are any. */
 function memberLines(answer: StatusAnswer): string[] {
   const { members, id, address } = answer;
-  if (members.length === 0) return [`${address} is still joining its ring`];
+  if (members.length === 0) return [`${localAddressOf(address)} is still joining its ring`];
   const hasWeb = members.some(({ web }) => web !== undefined);
   const hasHidden = members.some(({ address }) => isHidden(address));
   const rows = members.map((
@@ -226,7 +230,7 @@ function memberLines(answer: StatusAnswer): string[] {
 
 /** How the connected server reaches a member. */
 function wayOf({ address, relay }: ListedMember): string {
-  if (relay !== undefined) return `through ${relay}`;
+  if (relay !== undefined) return `through ${localAddressOf(relay)}`;
   return isHidden(address) ? "only connects out" : "directly";
 }
 

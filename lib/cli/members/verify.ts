@@ -11,6 +11,7 @@ import {
 } from "../../client/verification.ts";
 import type { DamagedVersions, Health, StatusAnswer } from "../../protocol/requests.ts";
 import { reachableAddresses } from "../../protocol/wire/entrances.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import type { Member } from "../../ring/membership/member.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import type { Progress, Report } from "../../sync/report.ts";
@@ -99,12 +100,12 @@ async function verifyAll(
   );
   // Avoids an unhandled rejection of a promise that is awaited later.
   for (const verdict of pending) verdict.catch(() => {});
-  const width = widthOf(members.map(({ address }) => address));
+  const width = widthOf(members.map(({ address }) => localAddressOf(address)));
   const verdicts: Verdict[] = [];
   for (const next of pending) {
     const verdict = await next;
     verdicts.push(verdict);
-    context.print(`${verdict.member.address.padEnd(width)}   ${verdictText(verdict)}`);
+    context.print(`${localAddressOf(verdict.member.address).padEnd(width)}   ${verdictText(verdict)}`);
   }
   return verdicts;
 }
@@ -182,7 +183,8 @@ export function findProblems(verdicts: readonly Verdict[], standings: readonly S
 }
 
 function verdictProblems(verdict: Verdict): string[] {
-  const { address, id, status } = verdict.member;
+  const { id, status } = verdict.member;
+  const address = localAddressOf(verdict.member.address);
   switch (verdict.outcome) {
     case "gone":
       return [
@@ -213,24 +215,24 @@ function standingProblems(
   standing: Standing,
   { known, standings }: { known: ReadonlySet<string>; standings: readonly Standing[] },
 ): string[] {
-  const { address } = standing.member;
+  const address = localAddressOf(standing.member.address);
   if (!("status" in standing)) {
     return [`${address} no longer answers, so run \`ring verify\` again: ${standing.reason}`];
   }
   if (lacksSpace(standing)) {
-    return [`The disk of ${address} is full, so it does not have all files: free some space`];
+    return [`The disk of ${address} is full, so it does not have all files: free some disk space`];
   }
   const others = standings.filter((other) => !lacksSpace(other));
   const compared = new Set(others.map(({ member }) => member.id));
   const problems = [];
   for (const other of standing.status.members) {
     if (!known.has(other.id)) {
-      problems.push(`${other.address} has joined in the meantime, so run \`ring verify\` again`);
+      problems.push(`${localAddressOf(other.address)} has joined in the meantime, so run \`ring verify\` again`);
     } else if (other.status === "joining") {
       if (other.id === standing.member.id) problems.push(`${address} is still catching up: see \`ring status\``);
     } else if (compared.has(other.id) && other.status !== "alive") {
       problems.push(
-        `${address} cannot reach ${other.address}, which it lists as ${other.status}: check the ` +
+        `${address} cannot reach ${localAddressOf(other.address)}, which it lists as ${other.status}: check the ` +
           "network, and run `ring verify` again",
       );
     }

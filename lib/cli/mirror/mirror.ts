@@ -12,7 +12,7 @@ import type { Fingerprint } from "../../protocol/wire/fingerprint.ts";
 import { HandshakeError } from "../../protocol/wire/protocol_error.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
-import { type Address, isHidden } from "../../ring/address.ts";
+import { type Address, isHidden, localAddressOf } from "../../ring/address.ts";
 import { type Clock, systemClock } from "../../runtime/clock.ts";
 import { numberText } from "../../runtime/counts.ts";
 import { messageOf } from "../../runtime/errors.ts";
@@ -153,7 +153,7 @@ export async function mirrorFolder(
     ? await waitForRing(() => reachRing(context), { context, signal, clock, waitsIf: isCut })
     : undefined;
   if (data !== undefined && !isServerFolder(data)) {
-    throw new LocalError(`Cannot use --data ${quotePath(data)}: it is not the folder of a ring server`);
+    throw new LocalError(`Cannot use --data ${quotePath(data)}: it is not the data folder of a ring server`);
   }
   prepareFolder(folder, { dryRun });
   const choose = (state: MirrorState) => prepareRing(context, flags, { state, status, signal, clock });
@@ -164,7 +164,7 @@ export async function mirrorFolder(
   const end = AbortSignal.any([signal ?? abortAtSignal(), restart]);
   // The end does not wait for transfers: the next start finishes them.
   const ended = new Promise((resolve) => end.addEventListener("abort", resolve));
-  context.print(`mirroring ${folder}; Ctrl-C ends this`);
+  context.print(`mirroring ${folder}; Ctrl-C stops this`);
   for (;;) {
     const folderId = identifyFolder(folder);
     let hasSaved = false;
@@ -212,7 +212,11 @@ function followRing(context: CommandContext): { readonly restart: AbortSignal } 
     if (context.takeUpJoin()) return;
     const remedy = "Start this mirror again; a service does that by itself";
     if (context.isJoined && error instanceof Deno.errors.NotCapable) {
-      restart.abort(new LocalError(`The ring has a new server, which this process may not reach. ${remedy}`));
+      restart.abort(
+        new LocalError(
+          `The ring has a new server, at an address that this process has no permission to use. ${remedy}`,
+        ),
+      );
     } else if (!context.isJoined && error instanceof RingError && error.cause instanceof HandshakeError) {
       restart.abort(new LocalError(`${error.message}. ${remedy}`));
     }
@@ -280,8 +284,8 @@ async function prepareRing(
   const before = placeIn(state);
   if (before === undefined && flags.from === undefined && !flags.isPrivate && hasSeal(path)) {
     throw new LocalError(
-      `The state of ${quotePath(path)} is lost, so say again what it mirrors: add --private or --to NAME/, ` +
-        "as at its first start, or --to / for the whole ring",
+      `The mirror of ${quotePath(path)} has lost its state, so it does not know which folder of the ring to sync. ` +
+        "Add --private or --to NAME/, as at its first start, or --to / for the whole ring",
     );
   }
   const isKnown = before !== undefined && !flags.dryRun;
@@ -396,13 +400,14 @@ async function reachRing(context: CommandContext): Promise<StatusAnswer> {
     if (answer === undefined || answer.mirrors) continue;
     throw new RingError(
       "failed",
-      `Cannot mirror: ${describeAbsence("mirrors", answer.address)}; update it`,
+      `Cannot mirror: ${describeAbsence("mirrors", localAddressOf(answer.address))}; upgrade it`,
     );
   }
   if (status.undoBytes !== undefined) return status;
   throw new RingError(
     "failed",
-    "Cannot mirror: the ring keeps no older versions, so it would lose one of two changes at the same time",
+    "Cannot mirror: the ring keeps no older versions, so one of two simultaneous changes would be lost. " +
+      "Start its servers without --keep-versions 0, and upgrade those of older releases",
   );
 }
 
@@ -418,7 +423,9 @@ function prepareFolder(folder: string, { dryRun }: { dryRun: boolean }): void {
     }
     const names = [...Deno.readDirSync(folder)].map(({ name }) => name);
     if (isDataDirectory(names)) {
-      throw new LocalError(`Cannot mirror ${quotePath(folder)}: it is the folder of a ring server`);
+      throw new LocalError(
+        `Cannot mirror ${quotePath(folder)}: it is the data folder of a ring server; choose another folder`,
+      );
     }
     if (!dryRun) makeOwnFolder(folder);
   } catch (error) {
@@ -534,8 +541,9 @@ function openState(folder: string, { dryRun }: { dryRun: boolean }): MirrorState
   } catch (cause) {
     const reason = messageOf(cause);
     const text = reason.includes("locked")
-      ? `Another ring mirror uses ${quotePath(folder)}`
-      : `Cannot use ${quotePath(path)}: ${reason}; delete it, and both sides are compared again`;
+      ? `Another ring mirror uses ${quotePath(folder)}: stop that one first`
+      : `Cannot use ${quotePath(path)}: ${reason}. ` +
+        "Delete that file, and start the mirror again: it then compares both sides";
     throw new LocalError(text, { cause });
   }
 }

@@ -22,7 +22,7 @@ import {
 } from "../../protocol/wire/invitation.ts";
 import { type Redeemed } from "../../protocol/wire/redeem.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
-import { type Address, isLoopback, isWildcard } from "../../ring/address.ts";
+import { type Address, isLoopback, isWildcard, localAddressOf } from "../../ring/address.ts";
 import { logger } from "../../runtime/log.ts";
 import { ServerError, type ServerOptions } from "../../server/options.ts";
 import { findOwnHost } from "../../server/peers/own_address.ts";
@@ -112,7 +112,10 @@ export async function findRingSecret(
   if (isFormer) log.warn("The invitation is for a former secret of the ring: this server keeps the new one");
   const accepted = isFormer ? undefined : offered;
   if (inFile !== undefined && invitation !== undefined && !isInvitationOf(invitation, inFile)) {
-    log.warn(`The invitation is not for the secret in ${secretFile}, which this server uses. Remove one of the two`);
+    log.warn(
+      `The invitation is not for the secret in ${secretFile}, which this server uses. ` +
+        "Remove either --join or --secret-file",
+    );
   }
   const isKept = hasData && inFolder !== undefined && (inFile ?? accepted) === undefined;
   const corrected = isKept ? await findCorrection(command, { folder: expected, saved, credentials }) : undefined;
@@ -190,14 +193,16 @@ async function acceptIfNew(invitation: Invitation, own: Secret | undefined): Pro
   if (own === undefined) return await accept();
   if (isInvitationOf(invitation, own)) return undefined;
   if (invitationFault(invitation.end, Date.now()) !== undefined) {
-    log.info("The invitation has ended, and is for another secret than the one that this server keeps");
+    log.info("The invitation has expired, and is for another secret. This server keeps its own secret");
     return undefined;
   }
   try {
     return await accept();
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
-    log.warn(`The invitation is not for this server's secret, which it keeps. ${error.message}`);
+    log.warn(
+      `This server keeps its own secret, as it cannot use the invitation, which is for another one. ${error.message}`,
+    );
     return undefined;
   }
 }
@@ -261,7 +266,9 @@ async function readAgain(path: string): Promise<Secret> {
     return secret;
   } catch (cause) {
     if (!(cause instanceof LocalError)) throw cause;
-    const text = `This server had the secret of its ring from --secret-file: add that flag. ${cause.message}`;
+    const text =
+      "Cannot read the ring's secret, which this server got from --secret-file before: give that flag with the " +
+      `file's path. ${cause.message}`;
     throw new ServerError("usage", text, { cause });
   }
 }
@@ -310,8 +317,8 @@ function makeSecret(
   if (other !== undefined) {
     throw new ServerError(
       "usage",
-      `Cannot start with a new secret, as ${other} and the other servers of this ring do not have it: add ` +
-        "--insecure or --secret-file, as when you started this server before",
+      `Cannot start with a new secret, as ${localAddressOf(other)} and the other servers of this ring do not have ` +
+        "it: add --insecure or --secret-file, as when you started this server before",
     );
   }
   return new Secret(Secret.generate());

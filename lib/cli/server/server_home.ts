@@ -72,7 +72,7 @@ export async function tryAtHome<Started>(
     } catch (error) {
       if (home === undefined || !isTaken(error)) throw error;
       if (performance.now() >= giveUpAt) throw explain(error, home);
-      if (!isNoted) log.warn(`${error.message}; trying for ${waitMs / 1000} s`);
+      if (!isNoted) log.warn(`${error.message}; retrying for ${waitMs / 1000} s`);
     }
     await delay(retryMs);
   }

@@ -45,7 +45,7 @@ export function assertNoDataLeft(
   }
   const move = data === "memory" || data === undefined || next === undefined
     ? ""
-    : `To move them, stop the service, and type sudo mv -T ${shellWord(running)} ${shellWord(next)} first. `;
+    : `To move them, stop the service, and run sudo mv -T ${shellWord(running)} ${shellWord(next)} first. `;
   throw new LocalError(
     `${next === undefined ? "In memory" : `In ${quotePath(next)}`}, the server would start without its files: ` +
       `add --data ${quotePath(running)} to \`sudo ring service --install\`. ${move}` +

@@ -43,7 +43,11 @@ const remedies: ReadonlyMap<string, string> = new Map([
     "The service runs as the user ring, who needs access to it, and to each folder above it. " +
     "Folders in /home and /media/USER are closed to that user: choose a place such as /etc, /srv or /mnt",
   ],
-  ["EROFS", "The service may only write to the folders that `sudo ring service --install` has seen: type that command"],
+  [
+    "EROFS",
+    "The service may only write to the folders that were in its settings when it was installed: " +
+    "run `sudo ring service --install` again",
+  ],
 ]);
 
 /** The contact of one server with systemd. */
@@ -90,7 +94,7 @@ export class Systemd implements Disposable {
   reportLeft(): void {
     if (!this.isService) return;
     this.#write(leftFile, "");
-    log.info("This server stays away, also after a reboot. To bring it back: sudo ring service --install");
+    log.info("This server stays stopped, also after a reboot. To bring it back: sudo ring service --install");
   }
 
   [Symbol.dispose](): void {

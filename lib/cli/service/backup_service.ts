@@ -40,8 +40,13 @@ export async function installBackup(
     await reportInstallation(remoteOf(settings), { folder, replaces });
   } catch (error) {
     report.warn(`Cannot tell the ring about this backup: ${describeFailure(error).message}`);
-    const dismissal = replaces === undefined ? "" : ". When the former backup is reported as late, dismiss that";
-    report.warn(`The ring will miss this backup only after it has run once, so make the first one by hand${dismissal}`);
+    const dismissal = replaces === undefined
+      ? ""
+      : ". When the former backup is reported as late, dismiss that problem";
+    report.warn(
+      "The ring can report a missed backup only after the first one, so make that now: sudo systemctl start " +
+        `ring-backup${dismissal}`,
+    );
   }
 }
 

@@ -39,7 +39,7 @@ export function chooseDomains(
     const flags = [...all.values()].map((text) => `--domain ${shellWord(text)}`).join(" ");
     return {
       domains: given,
-      warning: `${lossOf(dropped)}. To serve all names, type: sudo ring service --install ${flags}`,
+      warning: `${lossOf(dropped)}. To serve all names, run: sudo ring service --install ${flags}`,
     };
   }
   for (const name of missing) {

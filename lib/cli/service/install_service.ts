@@ -53,7 +53,10 @@ export async function installServer(
   assertNoFlagLost(before.get(unitFile) ?? "", variables);
   const hasPackageUnit = isPackaged(program);
   if (!hasPackageUnit && isPackaged(packagedProgram)) {
-    throw new LocalError(`${quotePath(program)} hides the program of the package: remove it, and repeat this command`);
+    throw new LocalError(
+      `Nothing was installed: ${quotePath(program)} is used instead of the ring from the Debian package. ` +
+        "Remove that file, and repeat this command",
+    );
   }
   makeUser();
   checkFiles(command, { folder: "/", report: context });
@@ -165,7 +168,12 @@ export function mergeSettings(
   for (const flag of flagsOf(serverFlags)) {
     const texts = textsOf(given, { flag, folder });
     const unusable = texts?.find((text) => (flag.many ? /\s/ : /[\r\n]/).test(text));
-    if (unusable !== undefined) throw new LocalError(`A variable cannot have --${flag.name} ${quoteText(unusable)}`);
+    if (unusable !== undefined) {
+      throw new LocalError(
+        `Cannot save --${flag.name} ${quoteText(unusable)} in ${settingsFile}: the value must not contain ` +
+          `${flag.many ? "spaces" : "line breaks"}`,
+      );
+    }
     values.set(variableOf(flag.name), texts && (flag.value === undefined ? "true" : texts.join(" ")));
   }
   // systemd would take a byte order mark for a part of the first name.
@@ -216,7 +224,9 @@ function assertNoFlagLost(unit: string, variables: ReadonlyMap<string, string>):
   const lost = names.filter((name) => !["join", "public"].includes(name) && !variables.has(variableOf(name)));
   if (lost.length === 0) return;
   const flags = lost.map((name) => `--${name}`).join(", ");
-  throw new LocalError(`${unitFile} has ${flags}: repeat what it has, or remove that file first`);
+  throw new LocalError(
+    `${unitFile} has ${flags}, which would be lost: give them to this command, too, or remove that file first`,
+  );
 }
 
 function makeUser(): void {

@@ -136,8 +136,8 @@ function printServer(
   if (problem !== undefined) context.warn(problem);
   if (command.invitation !== undefined) {
     context.warn(
-      "All users of this machine can read the invitation in a unit, and get the ring's secret until it ends. " +
-        "`sudo ring service --install` keeps it from them",
+      "All users of this machine can read the invitation in a unit, and get the ring's secret until the invitation " +
+        "expires. `sudo ring service --install` keeps it from them",
     );
   }
   return unit;

@@ -89,6 +89,8 @@ export function checkFiles(command: ServeCommand, { folder, report }: { folder: 
   for (const path of [command.secretFile, command.tls?.key].filter((path) => path !== undefined)) {
     const { mode, uid, gid } = ignoring(unreadable, () => Deno.statSync(resolve(folder, path))) ?? {};
     if (uid !== 0 || ((mode ?? 0) & (gid === 0 ? 0o004 : 0o044)) !== 0) continue;
-    report.warn(`The service runs as the user ring, and cannot read ${quotePath(path)} until: sudo chown ring ${path}`);
+    report.warn(
+      `The service runs as the user ring, and cannot read ${quotePath(path)} until you run: sudo chown ring ${path}`,
+    );
   }
 }

@@ -13,7 +13,9 @@ export type Files = ReadonlyMap<string, string | undefined>;
 /** @throws {LocalError} unless this process can install a service. */
 export function assertSystemd(): void {
   if (!exists("/run/systemd/system")) {
-    throw new LocalError("--install needs systemd, which does not run here. Without that flag, the file is printed");
+    throw new LocalError(
+      "--install needs systemd, which does not run here. Leave out --install to print the unit file instead",
+    );
   }
   if (execute("id", ["-u"])?.stdout.trim() !== "0") throw new LocalError("--install needs root: add sudo");
 }

@@ -105,18 +105,18 @@ data are restored.
 
 const interruptedText = "The upgrade was interrupted, and the old program runs again";
 
-const laptopAdvice = "run this in the folder of the server. " +
-  "On a computer without a server, install the new version like the old one";
+const laptopAdvice =
+  "run this in the folder of the server. On a computer without a server, install the new release like the old one";
 
 async function upgradeOrCheck(given: GivenFlags, say: Say): Promise<JsonFields> {
   if (system.whyNoStore !== undefined) {
-    throw new LocalError(`A server on ${system.name} has no data to upgrade: install the new version like the old one`);
+    throw new LocalError(`A server on ${system.name} has no data to upgrade: install the new release like the old one`);
   }
   const file = given.argument.texts[0];
   const data = given.value("data")?.text;
   if (given.has("check")) {
     if (file === undefined) return check(findData(data ?? "."), say);
-    const text = "--check tests the program that you run, and takes no FILE: type FILE upgrade --check";
+    const text = "--check tests the program that you run, and takes no FILE: run FILE upgrade --check";
     throw given.error(text);
   }
   if ((file === undefined) !== given.has("expand")) {
@@ -237,14 +237,18 @@ function examine(staged: string, { file, folder }: { readonly file: string; read
   const env = { XDG_CACHE_HOME: cache.path, HOME: cache.path, TMPDIR: cache.path };
   const first = execute(staged, ["--version"], { env });
   if (first?.code !== 0) {
-    throw new LocalError(`Cannot run ${name}: it is damaged, or for another system`);
+    throw new LocalError(
+      `Cannot run ${name}: it is damaged, or built for another system. Get the file for this system again`,
+    );
   }
   const [version] = /^ring \S+(?=\n$)/.exec(first.stdout) ?? [];
-  if (version === undefined) throw new LocalError(`${name} is not a program of ring`);
+  if (version === undefined) {
+    throw new LocalError(`${name} is not the ring program: name the executable of the new release`);
+  }
   const answer = execute(staged, ["upgrade", "--check", "--data", folder], { env });
   if (answer?.code === exitCode.usage) {
     throw new LocalError(
-      `${name} is an older release, which may be unable to read the data: docs/versions.md says how to go back`,
+      `${name} is an older release, which may be unable to read the data: docs/versions.md says how to downgrade`,
     );
   }
   const found = answer?.stdout ?? "";
@@ -252,13 +256,13 @@ function examine(staged: string, { file, folder }: { readonly file: string; read
     const reason = answer?.stderr.trimEnd().split("\n").at(-1)?.replace(/^ring: /, "") ||
       "it ended without an error message";
     const advice = hasDeltas(folder)
-      ? ". If it is an older program, stop the server, type ring upgrade --expand, and try again"
+      ? ". If it is an older program, stop the server, run ring upgrade --expand, and try again"
       : "";
-    throw new LocalError(`${name} does not open the data of this server: ${reason}${advice}`);
+    throw new LocalError(`${name} cannot open the data of this server: ${reason}${advice}`);
   }
   const [, format, next] = /^format (\d+)(?: -> (\d+))?$/m.exec(found) ?? [];
   if (format === undefined) {
-    throw new LocalError(`${name} did not confirm that it can read the data of this server`);
+    throw new LocalError(`${name} did not confirm that it can read the data of this server, so nothing was changed`);
   }
   const files = Number(/^files (\d+)$/m.exec(found)?.[1]);
   return { version, files, converts: next !== undefined, web: /^web (\S+)$/m.exec(found)?.[1] };
@@ -318,8 +322,8 @@ async function switchOver(
       ? signal.aborted
         ? interruptedText
         : `The new server did not start, and the old program runs again: journalctl -u ${service.name} says why`
-      : `Cannot restart the service ${service.name}. The old program is back in its place: type ` +
-        `sudo systemctl restart ${service.name}`,
+      : `Cannot restart the service ${service.name}. ` +
+        `The old program is back in its place: run sudo systemctl restart ${service.name}`,
   );
 }
 

@@ -36,7 +36,7 @@ export async function listDeleted(
     const { secret } = await context.connectOptions();
     const time = since === undefined ? "" : ` --at ${new Date(since).toISOString()}`;
     const way = secret?.user === undefined ? `ring restore ${shellWord(prefix || "/")} --deleted${time}` : wayOfKeys;
-    const [free, all] = others.length === 0 ? ["", "all"] : [" with a free name", "those"];
+    const [free, all] = others.length === 0 ? ["", "all"] : [" whose name is not in use", "those"];
     context.remark(`${countText(files.length, "deleted file")}${free}, ${sizeText(bytes)}; to get ${all} back: ${way}`);
   } else if (others.length === 0) {
     const earlier = await context.ask((client) => findEarlierFolder(client, prefix));

@@ -24,7 +24,7 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
     const names = result.purged.filter(({ isEarlier }) => !isEarlier).map(({ name }) => name);
     const count = result.purged.flatMap(sizesOfPurged).length;
     if (!yes && (prefix === "" || prefix.endsWith("/") || (count > names.length && mayAsk()))) {
-      confirmDeletion(`${countDeleted(count)}${namesText(names)} with all older versions, for good`, "purged");
+      confirmDeletion(`${countDeleted(count)}${namesText(names)} with all older versions, permanently`, "purged");
     }
     result = await emptyAll(context, { prefix, upTo, totalFiles: result.purged.length });
     await noteLastCommand(context, `purge ${name} --deleted`);

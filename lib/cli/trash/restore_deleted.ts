@@ -40,7 +40,7 @@ export async function restoreDeleted(
   if (files.length === 0 && others.length > 0) {
     throw new RingError(
       "notFound",
-      `Cannot restore ${quoteText(name)}: the names of all its deleted files were used again`,
+      `Cannot restore ${quoteText(name)}: other files now have the names of all its deleted files`,
     );
   }
   if (files.length === 0) throw await explainNone(context, { name, time });

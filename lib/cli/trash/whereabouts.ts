@@ -8,7 +8,7 @@ import { type Address, localAddressOf } from "../../ring/address.ts";
 import { shellWord } from "../../sync/words.ts";
 
 /** Where a key restores deleted files. The server refuses its `ring restore`. */
-export const wayOfKeys = '"Deleted files" on the page';
+export const wayOfKeys = '"Deleted files" in the web UI';
 
 /** The flags with which a command asks one server. */
 export function flagsOfServer(address: Address): string {

@@ -35,8 +35,8 @@ testWithoutSite("access lists every kind with its maker, and the command that en
     ["server", undefined, `ring leave --ip ${owner.ring.server().address.replace(":", " --port ")}`],
   ]);
   const [text, page] = [await laptop.type("access"), (await browser.send("GET _ring/access.json")).text];
-  assertMatch(text, /^computer +laptop: .*\(this computer\)\n.*last used on .*; to end it: ring forget laptop$/m);
-  assertMatch(text, /^login .*\n.*; ends on \d{4}-\d\d-\d\d; to end it/m);
+  assertMatch(text, /^computer +laptop: .*\(this computer\)\n.*last used on .*; to revoke it: ring forget laptop$/m);
+  assertMatch(text, /^login .*\n.*; ends on \d{4}-\d\d-\d\d; to revoke it/m);
   assertMatch(text, /^secret +restic at 127\.0\.0\.1\n +last used on .*This list cannot show:\n/ms);
   assertEquals(JSON.parse(page).rows.flatMap((row: AccessRow) => row.isOwn ? row.kind : []), ["computer", "login"]);
   const passwords = [password, link, invitation, browser.cookie, owner.secret?.reveal(), laptop.joined.secret.reveal()];

@@ -292,11 +292,11 @@ testWithoutSite(
       using terminal = useTerminal(false);
       assertMatch(
         await ada.type("undo --dry-run"),
-        /^takes back .*ada.txt\nThis machine has also run .*restic: put snapshot/,
+        /^undoing .*ada.txt\nThis machine has also run .*restic: put snapshot/,
       );
       assertMatch(
         (await owner.run("undo --dry-run")).output,
-        /^takes back .*snapshot\nThis machine has also run .*owner.txt/,
+        /^undoing .*snapshot\nThis machine has also run .*owner.txt/,
       );
       await assertRejects(() => ada.type("undo"), Error, "Nothing was undone");
       assertEquals(terminal.questions.length, 1);
@@ -504,7 +504,7 @@ testWithoutSite(
     await stolen.stop();
     await assertRejects(() => forget(owner, "lost"), Error, "2 copies");
     const output = await other.type("secret change --yes");
-    assertStringIncludes(output, "have ended, but are still listed");
+    assertStringIncludes(output, "are revoked, but are still listed");
     await redeem(output.trim().split("\n").at(-1) ?? "");
     await assertRejects(() => lost.type("list"), Error, "ring join");
   },

@@ -1,6 +1,8 @@
 /** The link of `ring login`. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { pageAddress } from "../../../lib/protocol/wire/entrances.ts";
+import { replaceMethod } from "../../server/double.ts";
+import { testAsOwner } from "../owner.ts";
 
 const web = "https://10.0.0.1/";
 const id = "a".repeat(32);
@@ -15,4 +17,15 @@ Deno.test("the link of a site with a domain names the domain, which its certific
   const others = [{ url: "https://a.org:8443/", folder: "" }];
   assertEquals(pageAddress({ id, members, sites: others }), web);
   assertEquals(pageAddress({ id, members: [] }), undefined);
+});
+
+testAsOwner("a terminal shows no QR code for a loopback address, which a phone cannot open", async (owner) => {
+  let printed = "";
+  using _terminal = replaceMethod(Deno.stdout, "isTerminal", () => () => true);
+  using _stdout = replaceMethod(Deno.stdout, "writeSync", () => (bytes: Uint8Array) => {
+    printed += new TextDecoder().decode(bytes);
+    return bytes.length;
+  });
+  assertNotMatch((await owner.run("login")).output, /Scan/);
+  assertMatch(printed, /^http:\/\/127\.\S+\n$/);
 });

@@ -18,7 +18,7 @@ testWithoutSite("a deploy and a deletion name the purge for a picture that visit
   owner.save({ [`site/${script}`]: undefined });
   assertEquals((await owner.run("sync ~/site/")).output.includes("ring purge"), false);
   owner.save({ [`site/${picture}`]: undefined });
-  const advice = /visitors may still get .*`ring purge scan.3f9a2c1b.png` ends that/;
+  const advice = /visitors may still get .*`ring purge scan.3f9a2c1b.png` removes it at once/;
   assertMatch((await owner.run("sync ~/site/")).output, advice);
   const context = owner.context();
   await assertRejects(() => deleteFiles(context, { names: [picture], yes: false }), Error, "no server has a file");

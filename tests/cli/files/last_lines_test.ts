@@ -98,6 +98,6 @@ for (const [lacking, error] of Object.entries(refusals)) {
     const connect = context.connect.bind(context);
     context.connect = async () => Object.assign(await connect(), { findLost: () => Promise.reject(error) });
     await printLastLines(context, { outcome: { json: {} }, names: ["a.txt"] });
-    assertEquals(context.output.split("\n")[0], `to take this back: ring undo ${context.commandId}`);
+    assertEquals(context.output.split("\n")[0], `to undo this: ring undo ${context.commandId}`);
   });
 }

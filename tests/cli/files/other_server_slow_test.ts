@@ -78,7 +78,7 @@ testBeside("a server that the user has named is the only one", {
 testBeside("a deploy that fits nowhere tries only one other server, and changes nothing", {
   rooms: [150_000, 150_000],
   async body(owner) {
-    assertMatch((await run(owner, "sync ~/site/", { code: 1 })).output, /again when there is room/);
+    assertMatch((await run(owner, "sync ~/site/", { code: 1 })).output, /again when there is disk space/);
     assertEquals(await owner.names(), []);
   },
 });

@@ -157,7 +157,7 @@ testAsOwner("the first deploy warns if it has no start page", async (owner) => {
   owner.save({ "Holiday/a.jpg": "photo" });
   assertStringIncludes(
     (await owner.run("sync ~/Holiday/")).output,
-    "has no index.html, but has gone to the public site",
+    "has no index.html, but was deployed to the public site",
   );
 });
 
@@ -186,7 +186,7 @@ testWithSite("ring public asks at a terminal before it opens the folder of a mir
   await eventually(async () => (await owner.run("status")).output.includes("Pictures"));
   using terminal = useTerminal(false);
   await owner.run("public media/");
-  await assertRejects(() => owner.run("public Pictures/"), Error, "Nothing was opened");
+  await assertRejects(() => owner.run("public Pictures/"), Error, "Nothing was made public");
   assertEquals(await statusesOf(owner, "/media/a.txt", "/Pictures/a.jpg"), [200, 404]);
   await owner.run("public Pictures/ --yes");
   assertEquals([terminal.questions.length, ...await statusesOf(owner, "/Pictures/a.jpg")], [1, 200]);

@@ -1,4 +1,5 @@
 /** The undo of a site's deploy: whole or not at all, by a key, and at a server that is catching up. */
+import { basename } from "node:path";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { lineOfStep } from "../../../lib/protocol/change_list.ts";
@@ -29,7 +30,7 @@ async function deploy(owner: Owner, site: Site, flags = ""): Promise<string> {
 /** The files of a folder, as the owner reads them. */
 async function read(owner: Owner, folder = "www/"): Promise<Site> {
   const out = Deno.makeTempDirSync({ dir: owner.home });
-  await owner.run(`get ${folder || "/"} -o ${out}/`);
+  await owner.run(`get ${folder || "/"} -o ~/${basename(out)}/`);
   const names = (await owner.names()).filter((name) => name.startsWith(folder)).map((name) =>
     name.slice(folder.length)
   );
@@ -171,7 +172,7 @@ testAsOwner("a deploy whose older versions did not fit is not undone in part", a
 testAsOwner("a deploy that evicts its own older versions names the restore, and no undo", async (owner) => {
   await deploy(owner, { ...first, "film.mp4": "a".repeat(30_000) });
   owner.save({ "site/film.mp4": "b".repeat(30_000) });
-  assertStringIncludes((await owner.run("sync ~/site/")).output, "to take back the rest: ring restore www/ --at");
+  assertStringIncludes((await owner.run("sync ~/site/")).output, "to undo the rest: ring restore www/ --at");
 }, { server: { bytesMax: 50_000 } });
 
 testAsOwner("a key undoes its own deploy by its ID, and nothing else", async (owner) => {
@@ -193,7 +194,7 @@ testAsOwner("a key undoes its own deploy by its ID, and nothing else", async (ow
   assertEquals([(await owner.run(`undo ${id}`)).exitCode, await read(owner)], [0, first]);
   assertEquals((await visit(owner, "/")).text, "loads 1");
   owner.save({ "site/index.html": "next", "site/_headers": undefined });
-  assertStringIncludes((await owner.run("sync ~/site/")).output, "to take this back: ring undo");
+  assertStringIncludes((await owner.run("sync ~/site/")).output, "to undo this: ring undo");
 });
 
 testAsOwner("a key is told that its undo brings back older passwords", async (owner) => {

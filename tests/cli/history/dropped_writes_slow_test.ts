@@ -29,7 +29,7 @@ async function overwrite(owner: Owner, headers: Record<string, string> = {}): Pr
 
 /** The command that a message offers. */
 function offeredIn(text: string): string {
-  return /the time in the ID: ring (.*)/.exec(text)?.[1] ?? text;
+  return /the time at which the command ran: ring (.*)/.exec(text)?.[1] ?? text;
 }
 
 testAsOwner("a restore goes back before a program whose first writes were dropped", async (owner) => {
@@ -42,7 +42,7 @@ testAsOwner("a restore only offers the time in an ID that a client's clock has m
   await put(owner, "photo");
   const id = await overwrite(owner, { "Ring-Command": `${commandId(Date.now())} put%20Pictures` });
   const { output } = await owner.run(`restore Pictures/ --at ${id} --dry-run`);
-  assertStringIncludes(output, "cannot come back");
+  assertStringIncludes(output, "cannot be restored");
   await owner.run(offeredIn(output).replace(" --dry-run", ""));
   assertEquals(await contents(owner), photos("photo"));
 }, options);
@@ -64,7 +64,7 @@ testAsOwner("the error for the ID of a dropped command prints a dry run with its
   for (const other of [Date.now(), Date.now() - 40 * 86_400_000].map(commandId)) {
     assert(!(await fail(`restore Pictures/ --at ${other}`)).includes("dropped"));
   }
-  assertStringIncludes((await owner.run(`restore Pictures/ --at ${inGap}`)).output, "cannot come back");
+  assertStringIncludes((await owner.run(`restore Pictures/ --at ${inGap}`)).output, "cannot be restored");
   assertEquals(await contents(owner), photos("d"));
 }, options);
 
@@ -117,6 +117,6 @@ testAsOwner("a command offers no undo if the server refuses to plan it for good"
   for (const [index, kind] of (["unavailable", "unavailable", "notFound"] as const).entries()) {
     using _ = replaceMethod(RingClient.prototype, "findLost", () => () => Promise.reject(new RingError(kind, "No")));
     owner.save({ a: `${index}` });
-    assertEquals((await owner.run("put ~/a")).output.includes("to take this back"), index === 1);
+    assertEquals((await owner.run("put ~/a")).output.includes("to undo this"), index === 1);
   }
 });

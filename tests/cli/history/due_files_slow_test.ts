@@ -136,7 +136,7 @@ for (const ending of ["delete docs/a.txt", "delete docs/ --yes", "put"]) {
     const [id, expected] = [await lastCommand(owner), ending === "put" ? "mine" : "404"];
     for (const isRestarted of [false, true]) {
       if (isRestarted) await restart(owner);
-      assertMatch(await outputOf(owner, `undo ${id}`), /"docs\/a.txt" cannot come back/);
+      assertMatch(await outputOf(owner, `undo ${id}`), /"docs\/a.txt" cannot be restored/);
       await outputOf(owner, `restore docs/a.txt --at ${before}`);
       await outputOf(owner, `restore docs/ --at ${before}`);
       await outputOf(owner, "restore docs/a.txt --deleted");

@@ -136,14 +136,14 @@ testAsOwner("a full server's advice is printed once, and the other files are cou
   owner.save(photos);
   const { output, json } = await owner.run("put ~/Pictures");
   assertEquals(output.match(/--max-bytes/g)?.length, 1, output);
-  assertStringIncludes(output, "No room for 11 more files");
+  assertStringIncludes(output, "No disk space for 11 more files");
   assertEquals(JSON.stringify(json.files).match(/--max-bytes/g)?.length, 12);
 }, { server: { bytesMax: photoBytes / 2 } });
 
 testAsOwner("a large deletion says that --keep-at-least keeps its room", async (owner) => {
   owner.save({ film: "film".padEnd(largeDeletionBytes) });
   await owner.run("put ~/film");
-  assertStringIncludes((await owner.run("delete film")).output, "keep their room until");
+  assertStringIncludes((await owner.run("delete film")).output, "use disk space until");
 }, { server: { keepAtLeastMs } });
 
 testAsOwner("a full disk without protected files does not blame --keep-at-least", async (owner) => {

@@ -60,9 +60,12 @@ testWithoutSite("a large deletion asks nothing, and says how much stays and what
   await owner.run("put ~/films ~/c ~/d");
   assertMatch(
     (await owner.run("delete films/")).output,
-    /The deleted 12 MB stay .* `ring purge films\/ --deleted` frees it now/,
+    /The deleted 12 MB stay .* `ring purge films\/ --deleted` frees the space now/,
   );
-  assertMatch((await owner.run("delete c")).output, /The deleted 11 MB stay .* `ring purge c --deleted` frees it now/);
+  assertMatch(
+    (await owner.run("delete c")).output,
+    /The deleted 11 MB stay .* `ring purge c --deleted` frees the space now/,
+  );
   assert(!(await owner.run("delete d")).output.includes("purge"));
   for (let n = 0; n < 3; n++) assertEquals((await owner.run("undo")).exitCode, 0);
   assertEquals([await owner.names(), terminal.questions], [["c", "d", "films/a", "films/b"], []]);

@@ -102,7 +102,7 @@ const problems: { what: string; verdicts: Verdict[]; standings: Standing[]; says
       standing(1, { members: [member(1), member(2, "joining")] }),
       standing(2, { members: [member(1), member(2, "joining")], digest: "1", isFull: true }),
     ],
-    says: "The disk of 10.0.0.2:4043 is full, so it does not have all files: free some space",
+    says: "The disk of 10.0.0.2:4043 is full, so it does not have all files: free some disk space",
   },
   {
     what: "servers that differ",

@@ -54,7 +54,7 @@ testInDirectory(
     assertEquals(await start("--hidden"), ["10.0.0.1", undefined, text, true]);
 
     await Deno.remove(file);
-    await assertRejects(() => start(), ServerError, "from --secret-file: add that flag");
+    await assertRejects(() => start(), ServerError, "from --secret-file before: give that flag");
     assertEquals(await start("--insecure"), ["10.0.0.1", undefined, undefined, true]);
     // Without a secret, only a flag opens a server to other machines.
     assertEquals(await start(), [undefined, undefined, undefined, undefined]);

@@ -130,6 +130,7 @@ const variableMistakes: [Record<string, string>, string][] = [
   [{ RING_PORT: "abc" }, 'RING_PORT must be a whole number from 0 to 65535, not "abc"'],
   [{ RING_MEMORY: "yes" }, 'RING_MEMORY must be true or false, not "yes"'],
   [{ RING_JOIN: "10.0.0.1" }, "RING_JOIN: An invitation is an address, a slash"],
+  [{ RING_SITE: "/var/www/html" }, "RING_SITE must be a top-level folder in the ring"],
   [{ RING_NOTIFY: "x" }, "RING_NOTIFY must be the http or https URL of a webhook"],
   [{ RING_IP: "0.0.0.0" }, "RING_IP 0.0.0.0 listens on all addresses of this machine"],
   [{ RING_EMAIL: "a" }, "RING_EMAIL can only be given together with RING_DOMAIN"],
@@ -169,6 +170,10 @@ const mistakes: [string[], string][] = [
   [["--ip", "0"], "--ip 0 listens on all addresses of this machine"],
   [["--ip", "::"], "--ip :: listens on all addresses of this machine"],
   [["--ip", "[::]"], "--ip :: listens on all addresses of this machine"],
+  [
+    ["--site", "/var/www/html"],
+    '--site must be a top-level folder in the ring, such as www/, not "/var/www/html". To serve a local folder',
+  ],
   [["--ip", "a/b"], '--ip must be an IP address or a host name, not "a/b"'],
   [["--advertise", "0.0.0.0"], "--advertise must be HOST or HOST:PORT"],
   [["--advertise", "a:70000"], "--advertise must be HOST or HOST:PORT"],

@@ -29,7 +29,7 @@ Deno.test("another order, spelling or folder of the same domains needs no questi
 Deno.test("a script gets the domains that it names, and the command for all", () => {
   assertEquals(chooseDomains(["c.org"], { former, canAsk: false }), {
     domains: ["c.org"],
-    warning: "The service no longer has --domain a.org b.org. To serve all names, type: " +
+    warning: "The service no longer has --domain a.org b.org. To serve all names, run: " +
       "sudo ring service --install --domain a.org --domain 'b.org=b/' --domain c.org",
   });
 });

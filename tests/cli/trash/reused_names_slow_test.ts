@@ -26,7 +26,7 @@ testAsOwner("list and restore print the download of each deleted file whose name
     assertEquals(texts, ["first", "wedding"]);
   }
   assertEquals(await contents(owner), { "d/free": "second", "d/used": "garden" });
-  await assertRejects(() => owner.run("restore d/used --deleted"), Error, "were used again");
+  await assertRejects(() => owner.run("restore d/used --deleted"), Error, "other files now have the names");
 });
 
 testAsOwner("a purge of deleted files counts all that it purges, and names what it leaves", async (owner) => {
@@ -44,7 +44,7 @@ testAsOwner("a purge does not advise purging a name that another file has had", 
   using terminal = useTerminal(false);
   const { output, json } = await owner.run("purge passport");
   assertEquals([json.earlierNames, terminal.questions], [["draft", "scan"], []]);
-  assertStringIncludes(output, 'until you purge them, too: "draft"\n');
+  assertStringIncludes(output, 'until you purge those, too: "draft"\n');
   const [, until = ""] = /A copy stays until (.*) under .*"scan".* destroy another file/.exec(output) ?? [];
   const [from = "", to = ""] = [8, 10].map((days) => dateText(new Date(Date.parse(time) + days * 86_400_000)));
   assert(from < until && until < to, output);
@@ -63,7 +63,7 @@ testAsOwner(
     await owner.send({ method: "DELETE", target: "/d/old.tmp" });
     assertEquals(await bin(owner), []);
     const { output } = await owner.run("purge d/doc --dry-run");
-    assertStringIncludes(output, 'until you purge them, too: "d/new.tmp", "d/old.tmp"');
+    assertStringIncludes(output, 'until you purge those, too: "d/new.tmp", "d/old.tmp"');
     await owner.run("delete d/doc");
     assertStringIncludes((await owner.run("purge d/ --deleted --yes")).output, "1 deleted file purged");
     assertEquals(await owner.context().ask((client) => Array.fromAsync(client.list("d/", { versions: true }))), []);

@@ -164,8 +164,8 @@ testWithoutSite("a key has the bin of the folders that it may write, and cannot 
   }
   owner.logIn(key);
   assertEquals(JSON.stringify(await owner.run("list --deleted d/")).includes("secret"), false);
-  assertStringIncludes((await owner.run("list --deleted d/")).output, '"Deleted files" on the page');
-  await assertRejects(() => owner.run("restore d/ --deleted"), Error, '"Deleted files" on the page');
+  assertStringIncludes((await owner.run("list --deleted d/")).output, '"Deleted files" in the web UI');
+  await assertRejects(() => owner.run("restore d/ --deleted"), Error, '"Deleted files" in the web UI');
   await askPage(owner, "POST undelete?name=d/", key);
   assertEquals(await owner.names(), ["d/a"]);
 });
