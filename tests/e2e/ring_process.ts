@@ -352,7 +352,7 @@ export class ServerProcess {
  * files are.
  */
 export function withoutPlace(stdout: string): string {
-  return stdout.replace(/(^|\n)(?:to take this back: .*\n)?https?:\/\/\S+\n$/, "$1");
+  return stdout.replace(/(^|\n)(?:to (?:undo this|take this back): .*\n)?https?:\/\/\S+\n$/, "$1");
 }
 
 /** Waits until each of `servers` has printed a ring of exactly these servers in this order. */

@@ -80,7 +80,7 @@ Deno.test("a dropped version is a line in the status, and a dropped deleted file
     await client.put("a", { size: 40_000, body: bytesOf(40_000, seed) });
   }
   const status = statusLines(await client.status()).join("\n");
-  assertMatch(status, /^dropped {2}2 older versions \(80 kB\) early to make room, the last on \d/m);
+  assertMatch(status, /^dropped {2}2 older versions \(80 kB\) early to free disk space, the last on \d/m);
   await eventually(() => lines.some((line) => /Dropped \d older versions? of files early/.test(line)), {
     what: "a line in the log",
   });

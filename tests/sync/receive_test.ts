@@ -122,7 +122,7 @@ Deno.test(
     withDyingServer(async (address) => {
       const { exitCode, names, output } = await get([address]);
       assertEquals([exitCode, names], [1, "a"]);
-      assertMatch(output, /Cannot get "docs\/b" .*\nThe connection has ended, and 2 files are missing/);
+      assertMatch(output, /Cannot get "docs\/b" .*\nThe connection was lost, and 2 files are missing/);
     }),
 );
 
@@ -144,7 +144,7 @@ Deno.test(
     withServer(serving((name) => name !== "a"), async (address) => {
       const { exitCode, names, output } = await get([address]);
       assertEquals([exitCode, names], [1, "a"]);
-      assertMatch(output, /The connection has ended, and 1 file is missing/);
+      assertMatch(output, /The connection was lost, and 1 file is missing/);
     }),
 );
 

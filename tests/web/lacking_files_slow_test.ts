@@ -163,7 +163,7 @@ testAsOwner("a name with an open outcome closes its folder, and no other", async
   const s3 = s3Client(Number(new URL(owner.ring.server().web ?? "").port), { secretKey: owner.secret?.reveal() ?? "" });
   assertEquals([(await s3("/docs?list-type=2")).status, (await s3("/docs?delimiter=%2F")).status], [503, 200]);
   for (const line of ["move docs/ new/", "delete docs/", "get docs/a/open.txt"]) {
-    assertMatch(await failureOf(owner, line), /^unavailable: .*server which is off has/, line);
+    assertMatch(await failureOf(owner, line), /^unavailable: .*server (which|that) is off has/, line);
   }
   assertEquals(await owner.names(), ["docs/a/b.txt", "docs/c.txt"]);
 });

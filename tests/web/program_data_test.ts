@@ -65,7 +65,7 @@ testWithoutSite("existing data of programs stays public, and ring status warns",
   await owner.assertFiles({ public: ["a.tfstate", "backups/config", `backups/${key}`] });
   const { output, json: { exposed } } = await owner.run("status");
   assertEquals(exposed, ["a.tfstate", "backups/"]);
-  assertStringIncludes(output, "restic in backups/; to close it: ring private backups/\n");
+  assertStringIncludes(output, "restic repository in backups/; to protect it: ring private backups/\n");
   await setAcl(owner.context(), ["backups/", "a.tfstate"], "private");
   assertEquals((await owner.run("status")).json.exposed, undefined);
 });

@@ -88,7 +88,7 @@ testOnMachine("the file of a plain deno compile is a working ring, and never pro
   await t.step("a server at a terminal says that it cannot see its free room", async () => {
     const args = ["server", ...joining.split(" ")];
     const { stdout } = await machine.run(args, { program: atTerminal(program), until: /statfs|Deno requests/ });
-    assertMatch(stdout, /cannot see the free room.*--allow-sys=statfs/);
+    assertMatch(stdout, /cannot see the free disk space.*--allow-sys=statfs/);
     assert(!stdout.includes("Deno requests"), stdout);
   });
 

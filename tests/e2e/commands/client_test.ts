@@ -211,7 +211,7 @@ testOnMachine("a client that reaches no server says so: exit code 5", async (mac
 const mistyped: [readonly string[], RegExp][] = [
   [[], /Try it/],
   [["sevrer"], /did you mean server\?/],
-  [["client"], /Say what to do/],
+  [["client"], /An action is missing/],
   [["client", "--gett", "a"], /did you mean --get\?/],
   [["client", "--get", "a//b"], /Cannot use the name "a\/\/b"/],
   [["server", "--prev-prot", "1"], /did you mean --prev-port\?/],

@@ -135,7 +135,7 @@ testOnMachine("an invitation that cannot work is refused with an explanation", a
   };
   const { stdout, stderr, code } = await inviteWith(flags);
   assertEquals(code, 0, stderr);
-  assertStringIncludes(stderr, "Only this machine can use it");
+  assertStringIncludes(stderr, "Only this machine can use the invitation");
   const line = stdout.trim();
   const foreign = await inviteWith(await secretFlags(machine, "other.secret"));
   assertMatch(foreign.stderr, /has another secret/);

@@ -62,7 +62,7 @@ testOnMachine("a key works at every server until it is removed", async (machine)
   });
   assertEquals(share.status, 200, await share.text());
   const listed = /^\S+ \S+ {2}bob {2}add \/inbox\/ {2}until \d{4}-\d\d-\d\d \d\d:\d\d\n$/;
-  assertMatch((await key("add", "bob", "--read", "docs/")).stderr, /a link with the name bob/);
+  assertMatch((await key("add", "bob", "--read", "docs/")).stderr, /a share link with the name bob/);
   assertMatch((await key("list")).stdout, listed);
   const access = await machine.run(["access", ...first.clientFlags, ...flags]);
   assertMatch(access.stdout, /^link +bob: add \/inbox\/.*\n.*ring key remove bob\nsecret +Deno at /m);

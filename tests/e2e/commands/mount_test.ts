@@ -85,7 +85,7 @@ testOnMachine("a folder moves into a bucket, and back, and can be mounted again"
   const careless = [["delete", "films/"], ["sync", folder, "--to", "films/"]];
   for (const words of careless) assertMatch((await ring(...words)).stderr, /add --yes to do it/);
   await ring("put", file, "--as", "films/gone");
-  assertMatch((await ring("delete", "films/gone")).stderr, /cannot restore files of a bucket/);
+  assertMatch((await ring("delete", "films/gone")).stderr, /no older versions of files in a bucket/);
   assertMatch((await ring("versions", "films/x")).stderr, /Cannot list the versions of "films\/x"/);
   assertEquals(await get("films/x"), "a");
   assertMatch((await ring("mount", `s3://${host}/kino`, "new/")).stderr, /the folder first/);

@@ -50,7 +50,7 @@ testOnRing(
     assertEquals(published.code, 0, published.stderr);
     assertMatch(
       published.stdout,
-      /^put docs\/index.html\ndeleted docs\/old.html\n\w{12}: 1 put, 1 deleted, 2 copies\nto take this back: ring undo \w{10}\nhttp\S+\/docs\/\n$/,
+      /^put docs\/index.html\ndeleted docs\/old.html\n\w{12}: 1 put, 1 deleted, 2 copies\nto undo this: ring undo \w{10}\nhttp\S+\/docs\/\n$/,
     );
     assertEquals((await listNames(first)).join(" "), "docs/index.html other");
     assertMatch(

@@ -362,7 +362,7 @@ const cases: readonly Case[] = [
     "`ring get` of a single file, which says that `ring put` would open it",
     async (doors, { b, s }) => {
       const got = await doors.run("get", `${b}/a.txt`, "-o", `one-${b}.txt`);
-      assertStringIncludes(got, `\`ring put one-${b}.txt\` does not keep it private`);
+      assertStringIncludes(got, `\`ring put one-${b}.txt\` would not keep it private`);
       const open = await doors.run("get", `${s}/index.html`, "-o", `one-${s}.html`);
       assertEquals(open.trim().split("\n").length, 1);
     },

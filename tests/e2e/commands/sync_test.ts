@@ -417,7 +417,7 @@ testOnRing(
     await save(machine, { f: undefined });
     await eventually(async () => await names(server) === "a b c d e", { what: "the deletion" });
     stop();
-    assertMatch((await watching).stdout, /^watching site; Ctrl-C ends this$/m);
+    assertMatch((await watching).stdout, /^watching site; Ctrl-C stops this$/m);
   },
 );
 

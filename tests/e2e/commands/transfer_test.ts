@@ -19,7 +19,7 @@ testOnRing(
     const place = `http://${machine.ip}:8043/a.txt`;
     assertEquals([put.code, put.stdout, put.stderr], [...[0, `put a.txt 6 B, 3 copies\n${place}\n`, ""]]);
     const again = await first.runClient(["--put", "a.txt"]);
-    assertMatch(again.stdout, /copies\nto take this back: ring undo \w{10}\nhttp/);
+    assertMatch(again.stdout, /copies\nto undo this: ring undo \w{10}\nhttp/);
     for (const server of servers) assertEquals(await getText(server, "a.txt"), "Hello\n");
     const got = await third.runClient(["--get", "a.txt"]);
     assertEquals([got.code, got.stdout, got.stderr], [0, "Hello\n", ""]);

@@ -25,13 +25,13 @@ testOnMachine("undo restores a deleted folder, also on a killed server", async (
 
   await third.stop("SIGKILL");
   const deleted = await run(second, "--delete", "css/", "index.html");
-  assertMatch(deleted, /\nto take this back: ring undo \w{10}\nhttp/);
+  assertMatch(deleted, /\nto undo this: ring undo \w{10}\nhttp/);
   assertEquals(await listNames(first), []);
   const again = await machine.startServer(["--port", `${third.port}`]);
   await waitForRing([first, second, again]);
 
   const undone = withoutPlace(await run(first, "--undo"));
-  assertMatch(undone, /^takes back \w{10}, \d+ s ago: delete css\/ index.html: 2 deleted\n/);
+  assertMatch(undone, /^undoing \w{10}, \d+ s ago: delete css\/ index.html: 2 deleted\n/);
   assertMatch(undone, /\n2 files restored\n$/);
   for (const server of [first, second, again]) {
     assertEquals(await listNames(server), ["css/a.css", "index.html"]);
@@ -148,10 +148,13 @@ testOnMachine("a command says what an undo could not bring back", async (machine
   await run(server, "--sync", "site", "--to", "site/");
   await write("b");
   const synced = await server.runClient(["--sync", "site", "--to", "site/"]);
-  assertMatch(synced.stderr, /^ring: There was no room for the older versions of \d files: "site/);
-  assertMatch(synced.stdout, /\nto take back the rest: ring undo \w{10}\n/);
+  assertMatch(
+    synced.stderr,
+    /^ring: There was no disk space to keep the older versions of \d files, so undo cannot restore them: "site/,
+  );
+  assertMatch(synced.stdout, /\nto undo the rest: ring undo \w{10}\n/);
   // Everything else can still be undone, and the files can be deleted and come back.
-  assertMatch(await run(server, "--delete", "site/"), /\nto take this back: ring undo \w{10}\n/);
+  assertMatch(await run(server, "--delete", "site/"), /\nto undo this: ring undo \w{10}\n/);
   assertMatch(await run(server, "--undo"), /\n8 files restored\n/);
   await run(server, "--undo", noted);
   assertEquals(await listNames(server), Array.from({ length: 8 }, (_, n) => `site/${n}`));

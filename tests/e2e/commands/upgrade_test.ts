@@ -98,10 +98,10 @@ testOnMachine("ring upgrade replaces the program only if the new one works", asy
   await using service = await ServiceMachine.start(machine, old);
 
   const refusals: [string | Uint8Array, RegExp][] = [
-    [new Uint8Array([127, 69, 76, 70, 2, 1, 1, 0, 9, 9]), /damaged, or for another system/],
-    ["#!/bin/sh\necho hello\n", /is not a program of ring/],
+    [new Uint8Array([127, 69, 76, 70, 2, 1, 1, 0, 9, 9]), /damaged, or built for another system/],
+    ["#!/bin/sh\necho hello\n", /is not the ring program/],
     [programOf(ringCommand(), '[ "$1" != upgrade ] || exit 2'), /is an older release/],
-    [programOf(ringCommand(), '[ "$1" != upgrade ] || exit 1'), /does not open the data/],
+    [programOf(ringCommand(), '[ "$1" != upgrade ] || exit 1'), /cannot open the data/],
   ];
   for (const [program, message] of refusals) {
     const { code, stderr } = await service.upgrade(program);
@@ -111,7 +111,7 @@ testOnMachine("ring upgrade replaces the program only if the new one works", asy
 
   const mistakes: [readonly string[], RegExp][] = [
     [["--service", "rang"], /There is no service "rang"/],
-    [["--check"], /type FILE upgrade --check/],
+    [["--check"], /run FILE upgrade --check/],
   ];
   for (const [args, message] of mistakes) {
     const { code, stderr } = await service.upgrade(programOf(ringCommand()), ...args);
@@ -202,6 +202,6 @@ testOnMachine("on a computer without a server, ring upgrade says how to install 
   const env = { PATH: `${machine.path("bin")}:${Deno.env.get("PATH")}` };
   const program = ringCommand("upgrade").toSpliced(2, 0, "--allow-run");
   const { stderr } = await machine.run(["upgrade", "ring-new"], { program, env });
-  assertStringIncludes(stderr, "install the new version like the old one");
+  assertStringIncludes(stderr, "install the new release like the old one");
   assertEquals(stderr.includes("--data"), false);
 });

@@ -89,5 +89,5 @@ testOnMachine("a mirror does not start while an older server is in the ring", as
   await waitForRing([server, older], { withinMs: 60_000 });
   const { code, stderr } = await machine.run(["mirror", "a", ...server.clientFlags]);
   assertEquals(code, 1);
-  assertMatch(stderr, /Cannot mirror: \S+ runs ring 0\.1\.0, which cannot report changes to a mirror; update it/);
+  assertMatch(stderr, /Cannot mirror: \S+ runs ring 0\.1\.0, which cannot report changes to a mirror; upgrade it/);
 });

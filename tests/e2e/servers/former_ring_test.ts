@@ -118,7 +118,7 @@ testOnMachine("a trial that gets a secret is not called a new ring", async (mach
   const servers = await machine.startRing(2);
   for (const server of servers) await server.stop("SIGTERM");
   const again = await machine.startServer(["--advertise", "10.77.0.1"]);
-  await eventually(() => again.stderr.includes("This ring keeps its files"));
+  await eventually(() => again.stderr.includes("It keeps its files"));
   assertMatch(again.stderr, /:4044 lacks the new secret/);
   assert(!again.stderr.includes("This is a new ring"), again.stderr);
 });

@@ -52,7 +52,7 @@ testOnMachine(
       start("second", "--prev-ip", rentedIp),
     ]);
     const ids = await untilListed([rentedIp, `${homeIp} hidden`, `${secondIp} hidden`]);
-    assertMatch((await run("first", "leave")).stderr, /last server that hidden servers can connect to/);
+    assertMatch((await run("first", "leave")).stderr, /last server that these hidden servers can connect to/);
     await first.exited;
 
     await start("first");

@@ -28,7 +28,7 @@ for (const signal of ["SIGTERM", "SIGINT"] as const) {
 testOnMachine("SIGHUP does not end a server without a terminal, for example under nohup", async (machine) => {
   const server = await machine.startServer();
   server.kill("SIGHUP");
-  await eventually(() => server.stderr.includes("SIGHUP: there is no file to open again"), {
+  await eventually(() => server.stderr.includes("SIGHUP: there is no file to reload"), {
     what: "SIGHUP in the log",
   });
   assertEquals((await server.runClient(["--status"])).code, 0);

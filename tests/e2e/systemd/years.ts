@@ -92,7 +92,7 @@ export async function liveThroughYears(t: Deno.TestContext, household: Household
       await home.type("sudo systemctl stop ring");
       await untilAlive(rented, 1);
       const output = await rented.type("sudo ring secret change --yes");
-      const [, advice = ""] = /type `(sudo [^`]+)` there/.exec(output) ?? [];
+      const [, advice = ""] = /run `(sudo [^`]+)` there/.exec(output) ?? [];
       await home.type(`sudo systemctl start ring && ${advice.replace("INVITATION", invitationIn(output))}`);
       await joinAgain(output);
     },

@@ -30,7 +30,7 @@ testOnMachine("a server with --domain gets a certificate, and serves the site on
   assertStringIncludes(answer, "Strict-Transport-Security: max-age=2592000\r\n");
   assertStringIncludes(answer, "\r\n\r\nthe site");
   const status = await server.runClient(["--status"]);
-  assertMatch(status.stdout, /^https {4}its certificate is valid to 20\d\d-/m);
+  assertMatch(status.stdout, /^https {4}its certificate is valid until 20\d\d-/m);
   // A sync of the whole ring does not delete the certificate.
   const all = await server.runClient(["--sync", "public", "--yes"]);
   assertEquals(all.code, 0, all.stderr);

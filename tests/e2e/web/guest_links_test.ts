@@ -27,7 +27,7 @@ testOnMachine(
     for (const [words, text] of refusals) assertMatch((await ring("key", "add", "Oma", ...words)).stderr, text);
     const add = ["key", "add", "Oma", "--link", "--read", "P/Trip", "--add-to", "P/Trip", "--days", "30"];
     const link = (await ring(...add)).stdout.trim();
-    assertMatch((await ring(...add)).stderr, /There is a key or a link with the name Oma/);
+    assertMatch((await ring(...add)).stderr, /There is a key or a share link with the name Oma/);
     const title = async () =>
       /<title>(.*)<\/title>/.exec(await (await fetch(link, { headers: { accept: "text/html" } })).text())?.[1];
     assertEquals(await title(), "Trip");

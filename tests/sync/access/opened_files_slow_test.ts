@@ -21,7 +21,7 @@ testWithoutSite("ring public lists what it opens, and keeps secrets private", as
     ...["public docs/", "public docs/.env"],
     ...["Everybody can now read 3 files:", "  docs/.env", "  docs/a.txt", "  docs/sub/b.txt"],
     'No visitor can read 4 files: "docs/.ssh/config", "docs/a.kdbx", "docs/inner/a.txt", "docs/note.txt"',
-    "Not everything is public: open a private file or folder with `ring public NAME`, or remove a password from _headers",
+    "Not everything is public: publish a private file or folder with `ring public NAME`, or remove a password from _headers",
     "These stay private, as they may be secrets; `ring public NAME` opens one:",
     ...["  docs/.ssh/", "  docs/a.kdbx", "  docs/note.txt", ""],
   ]);

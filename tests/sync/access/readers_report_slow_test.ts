@@ -53,11 +53,11 @@ testWithoutSite("a name without files is closed, and the probable one is named",
   for (const [given, meant] of [["payroll/", "Payroll/"], ["site/members/", "members/"]] as const) {
     assertEquals(await linesOf(owner, "private", given), [
       `private ${given}`,
-      `"${given}" has no files yet, so none was closed. Did you mean "${meant}"? Then type: ring private ${meant}`,
+      `"${given}" has no files yet, so none was made private. Did you mean "${meant}"? Then run: ring private ${meant}`,
     ]);
   }
   await assertRejects(() => linesOf(owner, "private", "payroll/A.txt"), Error, '"Payroll/a.txt"?');
-  assertEquals((await linesOf(owner, "private", "new/")).at(-1), '"new/" has no files yet, so none was closed');
+  assertEquals((await linesOf(owner, "private", "new/")).at(-1), '"new/" has no files yet, so none was made private');
   await owner.run("put ~/site/members/b.txt --to new/");
   await owner.assertFiles({ public: ["Payroll/a.txt", "members/b.txt"], private: ["new/b.txt"] });
 });
@@ -78,7 +78,7 @@ testWithoutSite("ring public names neither _headers nor files with a password as
     "public b/",
     ...["Everybody can now read 1 file:", "  b/b.txt"],
     'A password in _headers protects 1 file: "b/members/a.txt"',
-    "Not everything is public: open a private file or folder with `ring public NAME`, or remove a password from _headers",
+    "Not everything is public: publish a private file or folder with `ring public NAME`, or remove a password from _headers",
   ]);
 });
 

@@ -173,7 +173,7 @@ testWithoutSite("a private mirror that has lost its state does not become a publ
   owner.save({ "a/tax.txt": "1" });
   await owner.mirrorOnce("~/a --private");
   Deno.removeSync(owner.path("a/.ring/mirror.db"));
-  await assertRejects(() => owner.mirrorOnce("~/a"), Error, "say again what it mirrors");
+  await assertRejects(() => owner.mirrorOnce("~/a"), Error, "does not know which folder of the ring to sync");
   await owner.mirrorOnce("~/a --private");
   assertEquals(await owner.names(), ["a/tax.txt"]);
 });
