@@ -12,15 +12,17 @@ import { reportBesidePrivate } from "../../sync/deploy/beside_private.ts";
 import { confirmExempted } from "../../sync/deploy/exempted_files.ts";
 import { findMisplacedRules } from "../../sync/deploy/misplaced_rules.ts";
 import { findIgnoredPasswords, findPasswordGaps } from "../../sync/deploy/password_gaps.ts";
+import { findUnreadableHeaders } from "../../sync/deploy/unreadable_headers.ts";
 import { confidentialIn, findPublished } from "../../sync/folder/excluded_files.ts";
 import { allHint, assertNoPasswords, findLocalFiles } from "../../sync/folder/local_files.ts";
 import { openStdin, type UploadSource } from "../../sync/folder/read_file.ts";
 import { ignoredLinesIn, isRuleFile } from "../../sync/folder/site_rule_files.ts";
-import { LocalError, localFailure } from "../../sync/local_error.ts";
+import { LocalError, localFailure, repairAdvice } from "../../sync/local_error.ts";
 import { listPrivateFolders } from "../../sync/public_places.ts";
 import { reportVerdict, type VerdictResult } from "../../sync/send/judge.ts";
 import type { Mode } from "../../sync/send/send.ts";
 import type { Upload } from "../../sync/send/step.ts";
+import { namesText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
 import { dryRunFlag, uploadFlags, uploadNote } from "../flags/common_flags.ts";
@@ -225,6 +227,13 @@ async function findTasks(
   // If a path is mistyped, others may be, too: uploads nothing. If a file exists but cannot be put, uploads the others.
   if (found.wrong.some(({ error }) => isMissing(error))) {
     if (paths.length > 1) context.warn("Nothing was uploaded: correct the paths, and try again");
+    return [];
+  }
+  const unreadable = await findUnreadableHeaders(context, { found, prefix });
+  if (unreadable.length > 0) {
+    for (const { path, error } of found.unreadable) uploads.fail(error, { path });
+    const names = namesText(unreadable.map(({ path }) => path));
+    context.warn(`Nothing was uploaded, as a _headers that may have passwords cannot be read${names}. ${repairAdvice}`);
     return [];
   }
   uploads.reportFound(found);

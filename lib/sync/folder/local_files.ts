@@ -44,7 +44,7 @@ export interface LocalFiles {
   readonly wrong: readonly LocalFailure[];
   /** Files in folders that cannot be uploaded. */
   readonly failures: readonly LocalFailure[];
-  /** The files and folders that belong to a site, but cannot be read. Only a deploy stops for them. */
+  /** The files and folders that belong to a site, but cannot be read. A deploy stops for them, and `put` for a `_headers`. */
   readonly unreadable: readonly UnreadableFile[];
   /** A sentence for each thing in a folder that is not a file, such as a broken link. */
   readonly skipped: readonly string[];

@@ -1,5 +1,6 @@
 /** A deploy of a site needs all of its files. Other commands go on past a file that they cannot read. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { dirname } from "node:path";
 import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { makeUnreadable } from "../../support/unreadable.ts";
@@ -103,6 +104,49 @@ for (const [line, folder] of [["sync ~/in/ --to backup/", "backup/"], ["put ~/in
     assertEquals([(await owner.run(`${line}`)).exitCode, await owner.names()], [1, [`${folder}b`]]);
   });
 }
+
+for (const line of ["put ~/in/ --to www/", "put ~/in/m/list.html ~/in/m/_headers --to www/m/"]) {
+  for (const flaw of ["a broken link", "unreadable"]) {
+    testAsOwner(`${line} publishes nothing if a _headers is ${flaw}`, async (owner) => {
+      owner.save({ "in/m/list.html": "phone numbers" });
+      if (flaw === "unreadable") owner.save({ "in/m/_headers": "/*\n  Basic-Auth: ada:secret" });
+      else Deno.symlinkSync("../gone", owner.path("in/m/_headers"));
+      using _ = makeUnreadable(flaw === "unreadable" ? "/_headers" : "\0");
+      const { exitCode, output } = await owner.run(line);
+      assertEquals([exitCode, await owner.names()], [1, []]);
+      assertStringIncludes(output, "Nothing was uploaded");
+    });
+  }
+}
+
+/** Uploads of a broken link that resemble a lost password: the link, the flags, and where the other file arrives. */
+const harmlessPuts = [
+  ["_headers", "--to backup/", "backup/a.html"],
+  ["_headers", "", "a.html"],
+  ["empty/_headers", "--to www/", "www/a.html"],
+  ["_redirects", "--to www/", "www/a.html"],
+  ["my_headers", "--to www/", "www/a.html"],
+  ["_headers.txt", "--to www/", "www/a.html"],
+  ["node_modules/a/_headers", "--to www/", "www/a.html"],
+  [".git/_headers", "--to www/", "www/a.html"],
+] as const;
+
+for (const [link, flags, stored] of harmlessPuts) {
+  testAsOwner(`put ${flags} goes on past the broken link ${link}`, async (owner) => {
+    owner.save({ "in/a.html": "a" });
+    Deno.mkdirSync(dirname(owner.path(`in/${link}`)), { recursive: true });
+    Deno.symlinkSync("gone", owner.path(`in/${link}`));
+    assertEquals([(await owner.run(`put ~/in/ ${flags}`.trim())).exitCode, await owner.names()], [0, [stored]]);
+  });
+}
+
+testWithoutSite("put goes on past a broken _headers in a folder that is marked as private", async (owner) => {
+  owner.save({ "in/a.html": "a" });
+  Deno.symlinkSync("gone", owner.path("in/_headers"));
+  await owner.mark("backup/");
+  for (const flags of ["", " --to docs/", " --to backup/laptop/"]) await owner.run(`put ~/in/${flags}`);
+  assertEquals(await owner.names(), ["backup/laptop/a.html"]);
+});
 
 testWithoutSite("without a site folder, only a deploy to a private folder goes on", async (owner) => {
   owner.save({ "in/a": "a", "in/b": "b" });
