@@ -20,7 +20,7 @@ export function describeAccess(row: AccessRow): { readonly title: string; readon
     facts: [
       ...made.length > 0 ? [`${kind === "computer" ? "added" : "made"} ${made.join(" ")}`] : [],
       ...usedAt === undefined ? [] : [`last used on ${formatDay(usedAt)}`],
-      ...endsAt === undefined ? [] : [`ends on ${formatDay(endsAt)}`],
+      ...endsAt === undefined ? [] : [`expires on ${formatDay(endsAt)}`],
     ],
   };
 }

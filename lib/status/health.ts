@@ -20,6 +20,7 @@ import type {
   Problem,
   StatusAnswer,
 } from "../protocol/requests.ts";
+import { isHidden } from "../ring/address.ts";
 import type { MemberId } from "../ring/membership/member.ts";
 import { findDomainProblems } from "./domain_problems.ts";
 import { type Circumstances, findAllClears, findFolderProblems, withoutDismissed } from "./folder_problems.ts";
@@ -183,11 +184,11 @@ function describeFiles(server: SeenServer, servers: readonly SeenServer[]): Pick
     case "repairing":
       return { has: "part", text: "repairing damaged files" };
     case "unsure":
-      return { has: "unknown", text: "unknown: has not compared with a server that is gone" };
+      return { has: "unknown", text: "may lack files of a server that is gone" };
     case "older":
-      return { has: "unknown", text: "unknown: an older release" };
+      return { has: "unknown", text: "runs an older release, and may lack files" };
     case "gone":
-      return { has: "unknown", text: "unknown: does not answer" };
+      return { has: "unknown", text: "does not answer" };
   }
 }
 
@@ -235,8 +236,16 @@ function findGone(server: SeenServer, { servers, now }: HealthFacts): Found {
       distrust,
       others,
       goneMs: now - (since ?? now),
+      role: roleOf(server, servers),
     }),
   };
+}
+
+/** Hidden servers cannot find the only reachable server once it has a new address. */
+function roleOf(server: SeenServer, servers: readonly SeenServer[]): "onlyReachable" | "dependent" | undefined {
+  const reachable = servers.filter(({ member }) => !isHidden(member.address));
+  if (reachable.length !== 1) return undefined;
+  return reachable.includes(server) ? "onlyReachable" : "dependent";
 }
 
 /** The problems of a server that does not have everything, unless another server is the cause. */

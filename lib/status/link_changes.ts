@@ -20,27 +20,31 @@ export function describeLinkChanges(changes: readonly LinkChange[]): readonly st
   const others = groups.slice(sentencesMax).flat().length;
   return [
     ...groups.slice(0, sentencesMax).flatMap(([first, ...rest]) => first ? describe(first, rest.length + 1) : []),
-    ...others === 0 ? [] : [`Other links have moved or ended, too: \`ring key list\` shows all`],
+    ...others === 0 ? [] : ["Other share links have moved or stopped working, too: `ring key list` shows all"],
   ];
 }
 
 function describe(change: LinkChange, count: number): string {
-  const [links, has, s] = count === 1 ? ["The link", "has", "s"] : [`The ${count} links`, "have", ""];
+  const [links, s] = count === 1 ? ["The share link", "s"] : [`The ${count} share links`, ""];
   const subject = `${links} to ${quoteText(change.from)}`;
   if (change.type === "opens") {
     return change.to === change.from ? `${subject} work${s} again` : `${subject} now open${s} ${quoteText(change.to)}`;
   }
-  const reason = change.isMoved ? ": links follow only a whole folder, to a name that is unused and not public" : "";
-  return `${subject} ${has} ended${reason}`;
+  const reason = change.isMoved
+    ? ": a link follows a move only if its whole folder moves, to a name that is unused and not public"
+    : "";
+  return `${subject} no longer work${s}${reason}`;
 }
 
 /** One sentence for each key that has a place in these moved folders, without a full stop. */
 export function describeLeftKeys(keys: readonly ReachingKey[], moved: ReadonlySet<string>): readonly string[] {
   const all = keys.filter(({ isLink }) => !isLink).flatMap(({ name, places }) => {
     const left = places.find((place) => foldersAbove(place.normalize()).some((folder) => moved.has(folder)));
-    const advice = "keys do not follow a folder. To give it the new name, make it again with `ring key add`";
+    const advice = "keys do not follow a moved folder. For the new folder, create the key again with `ring key add`";
     return left === undefined ? [] : `The key ${quoteText(name)} stays at ${quoteText(left)}: ${advice}`;
   });
-  const rest = all.length > sentencesMax ? ["Other keys stay behind, too: `ring key list` shows all"] : [];
+  const rest = all.length > sentencesMax
+    ? ["Other keys still name the old folder, too: `ring key list` shows all"]
+    : [];
   return [...new Set(all.slice(0, sentencesMax)), ...rest];
 }

@@ -62,19 +62,19 @@ function wordsOf(event: ListedEvent): { title: string; advice: string } {
     case "conflict":
       return {
         title: `${mirror} found ${countText(event.count, "conflict")}`,
-        advice: 'The other change is a file beside the newer one, with "conflict" in its name',
+        advice: 'The other change is kept as a conflict copy, with "conflict" in its name',
       };
     case "deletion":
-      return { title: `${mirror} deleted ${files}`, advice: `To take this back: ring undo ${event.command ?? "ID"}` };
+      return { title: `${mirror} deleted ${files}`, advice: `To undo this: ring undo ${event.command ?? "ID"}` };
     case "revert":
       return {
-        title: `${mirror} gave ${files} the contents of older versions`,
-        advice: `To take this back: ring undo ${event.command ?? "ID"}`,
+        title: `${mirror} replaced ${files} with older versions`,
+        advice: `To undo this: ring undo ${event.command ?? "ID"}`,
       };
     case "exposure":
       return {
         title: `${mirror} may have made ${files} public`,
-        advice: "A private file has got a public name. To close it, move it to a private folder",
+        advice: "A private file was moved or copied to a public path. To make it private, move it to a private folder",
       };
   }
 }

@@ -13,11 +13,12 @@ import { nameOf } from "./problem_words.ts";
 const refusesLists = "Until the files arrive, or you dismiss this problem, lists and unknown names get 503 over S3, " +
   "WebDAV and restic. After a dismissal, programs that sync from the ring will delete their copies of these files.";
 
-const refusesContent = "Until they arrive, these files get 503, and so do the lists of their folders over S3, WebDAV " +
-  "and restic. Mirrors send them again only after you dismiss this problem. Their older contents then count again, and " +
-  "programs that sync from the ring will replace or delete their copies.";
+const refusesContent = "Until they arrive, these files get 503, and so do the lists of their folders over S3, " +
+  "WebDAV and restic. Mirrors send them again only after you dismiss this problem. Their older versions then " +
+  "become current again, and programs that sync from the ring will replace or delete their copies.";
 
-const fromBackup = "bring them back from a backup, and dismiss this if it stays: `ring restore / --from BACKUP`";
+const fromBackup = "restore them from a backup, and dismiss this problem if it remains: `ring restore / --from " +
+  "BACKUP`";
 
 /** The problem of a server that may lack only files of forgotten members. */
 export function findForgottenFiles({ completeness, condition, isPartial }: StatusAnswer): Found {
@@ -26,7 +27,7 @@ export function findForgottenFiles({ completeness, condition, isPartial }: Statu
   const risk = "No server of the ring has them, unless one that was off at that time had a copy.";
   return {
     ...identityOfForgotten(uncompared),
-    title: `About ${countText(named?.count || lacking, "file")} never came from a server that is forgotten now`,
+    title: `About ${countText(named?.count || lacking, "file")} existed only on a server that you have forgotten`,
     risk: isPartial ? `${risk} ${refusesLists}` : named ? `${risk} ${refusesContent}` : risk,
     ...(named && { folders: named.folders }),
     steps: [`Start that server again, or ${fromBackup}`],

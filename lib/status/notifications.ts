@@ -166,7 +166,7 @@ export function describeTest({ hasRefused }: { readonly hasRefused: boolean }): 
     tone: "calm",
     title: "This is a test: messages of the ring arrive here",
     why: hasRefused
-      ? ["Earlier messages were refused, or got no answer. For the present problems: ", { code: "ring status" }]
+      ? ["Earlier messages were refused, or got no answer. For the current problems: ", { code: "ring status" }]
       : [
         "You get one for each problem that lasts, such as a server that is gone, a lost file, a full disk or a late backup, ",
         "and when a mirror finds a conflict or deletes many files.",

@@ -20,6 +20,9 @@ const namesMax = 3;
 /** Most outages end by themselves within so many milliseconds. Only a longer one gets the advice for rare causes. */
 const shortOutageMs = 600_000;
 
+const rejoinStep = "If the ring has a new secret or address, start that server once with `--join` and a new invitation";
+const movedStep = "If it has a new IP address, run `ring invite` there, and start each other server once with `--join`";
+
 /** The name of a server in a sentence. */
 export function nameOf({ name, address }: { readonly name?: string | undefined; readonly address: string }): string {
   return name === undefined ? localAddressOf(address) : `${name} (${localAddressOf(address)})`;
@@ -27,7 +30,7 @@ export function nameOf({ name, address }: { readonly name?: string | undefined; 
 
 /** A server that does not answer. `others` are those that do. */
 export function gone(
-  { name, id, hasLeft, isReplaced, distrust, others, goneMs }: {
+  { name, id, hasLeft, isReplaced, distrust, others, goneMs, role }: {
     name: string;
     id: string;
     hasLeft: boolean;
@@ -36,10 +39,12 @@ export function gone(
     distrust: string | undefined;
     others: readonly Holding[];
     goneMs: number;
+    /** Whether it is the only server that accepts connections, and the others are hidden; or one of those others. */
+    role?: "onlyReachable" | "dependent" | undefined;
   },
 ): Words {
   const whole = others.filter(({ has }) => has === "everything");
-  const states = others.slice(0, namesMax).map(({ name, text }) => `${name}: ${text.replace("unknown: ", "")}.`);
+  const states = others.slice(0, namesMax).map(({ name, text }) => `${name}: ${text}.`);
   const [only] = whole;
   const risk = only === undefined
     ? `Some files may be only on that server. ${states.join(" ")}`
@@ -48,11 +53,14 @@ export function gone(
     : `${whole.length} other servers have every file.`;
   const forget = `\`ring forget ${id.slice(0, 8)}\``;
   const first = distrust !== undefined
-    ? `A server answers at its address, but is not admitted: ${distrust}`
-    : "Check that the machine is on and online, and start ring there: `sudo systemctl start ring`";
-  const rareSteps = goneMs < shortOutageMs ? [] : [
-    "If ring runs there, its log says why it does not get in: `journalctl -u ring`",
-    "If it has missed a new secret or a new address, start it once with `--join` and a new invitation",
+    ? `A server answers at its address, but the ring rejects it: ${distrust}`
+    : "Check that its machine is on and online, and start the server again. " +
+      "For a service: `sudo systemctl start ring`";
+  const isLong = goneMs >= shortOutageMs;
+  const rareSteps = [
+    ...isLong ? ["If ring runs there, its log says why it cannot rejoin. For a service: `journalctl -u ring`"] : [],
+    ...role === "onlyReachable" ? [movedStep] : [],
+    ...isLong || role === "dependent" ? [rejoinStep] : [],
   ];
   return {
     title: `${name} ${hasLeft ? "was stopped" : "does not answer"}`,
@@ -75,8 +83,9 @@ export function lost({ name, count, isAnyGone }: { name: string; count: number; 
     risk: `The content is damaged on its disk, and no server that answers has sent a copy. Nobody can read ${them}.`,
     steps: [
       ...(isAnyGone ? ["Start the servers that are off: they may have a copy"] : []),
-      `Bring ${them} back from a backup: \`ring restore / --lost --from BACKUP\`. Or upload ${them} again`,
-      "For all names: `ring verify`. To give one up, so that new servers do not wait for it: `ring delete NAME`",
+      `Restore ${them} from a backup: \`ring restore / --lost --from BACKUP\`. Or upload ${them} again`,
+      "`ring verify` lists all lost files. To give one up, so that new servers do not wait for it: " +
+      "`ring delete NAME`",
     ],
   };
 }
@@ -85,9 +94,10 @@ export function lost({ name, count, isAnyGone }: { name: string; count: number; 
 export function behind(name: string, text: string): Words {
   return {
     title: `${name} is ${text}`,
-    risk: "Until it has them, some files have one copy less.",
+    risk: "Until it has finished, some files have one copy less.",
     steps: [
-      "Wait. If nothing changes, it may wait for a lost file: `ring verify` names those, and `ring delete` gives one up",
+      "Wait. If nothing changes, it may be waiting for a lost file: `ring verify` lists those, and `ring delete` " +
+      "removes one",
     ],
   };
 }
@@ -95,7 +105,7 @@ export function behind(name: string, text: string): Words {
 export const different: Words = {
   title: "The servers do not have the same files yet",
   risk: "Until they do, some files are not on every server.",
-  steps: ["Wait a minute. If it stays so: `ring verify`"],
+  steps: ["Wait a minute. If they still differ, run `ring verify`"],
 };
 
 export function older(name: string): Words {
@@ -111,16 +121,22 @@ export function apart(name: string, others: readonly string[]): Words {
   return {
     title: `${name} cannot reach ${others.slice(0, namesMax).join(", ")}${rest}`,
     risk: "New files may not arrive at every server.",
-    steps: ["Check the network and the firewalls between them. The log has the reason: `journalctl -u ring`"],
+    steps: [
+      "Check the network and the firewalls between them. The server's log has the reason. For a service: " +
+      "`journalctl -u ring`",
+    ],
   };
 }
 
 /** The advice for a server without space. It names no purge: the owner may be in the middle of a restore. */
 function spaceSteps(protectedBytes: number): readonly string[] {
-  const enlarge = "Free room on that disk, or let ring use more of it: `--max-bytes 80GB`";
-  if (protectedBytes === 0) return [enlarge, "Or delete what nobody needs: new files then take its room"];
+  const enlarge = "Free some disk space there, or raise the server's quota: `--max-bytes 80GB`";
+  if (protectedBytes === 0) {
+    return [enlarge, "Or delete files that nobody needs: new files then reuse their disk space"];
+  }
   return [
-    `It protects ${formatSize(protectedBytes)} of deleted and overwritten files. If that surprises you: \`ring log\``,
+    `It protects ${formatSize(protectedBytes)} of deleted and overwritten files. ` +
+    "To see who changed them: `ring log`",
     enlarge,
     "Or wait until their protection ends, or shorten it: `--keep-at-least 1d`",
   ];
@@ -137,8 +153,8 @@ export function full(
   },
 ): Words {
   const risk = withSpace === 0
-    ? "Nothing can be uploaded until there is room."
-    : `New files are on ${countText(withSpace, "server")} instead of ${all} until there is room.`;
+    ? "Nothing can be uploaded until a server has free disk space."
+    : `New files are on ${countText(withSpace, "server")} instead of ${all} until it has free disk space.`;
   const steps = [...spaceSteps(protectedBytes), "If it has reached its `--max-files`, raise that limit"];
   if (reserveBytes === 0) return { title: `${name} is full, and takes no new files`, risk, steps };
   const [left, whole] = [formatSize(Math.min(freeBytes, reserveBytes)), formatSize(reserveBytes)];
@@ -156,10 +172,10 @@ export function littleSpace(
   name: string,
   { freeBytes, protectedBytes }: { freeBytes: number; protectedBytes: number },
 ): Words {
-  const displaced = protectedBytes === 0 ? " New files displace older versions and deleted files." : "";
+  const displaced = protectedBytes === 0 ? " New files evict older versions and deleted files." : "";
   return {
     title: `${name} is almost full`,
-    risk: `It has room for ${formatSize(freeBytes)} more.${displaced}`,
+    risk: `It has ${formatSize(freeBytes)} of disk space left.${displaced}`,
     steps: spaceSteps(protectedBytes),
   };
 }
@@ -182,11 +198,11 @@ export function tooFew(minCopies: number): Words {
 
 export function rebuilt(name: string): Words {
   return {
-    title: `The database of ${name} was damaged, and is rebuilt from what was left`,
+    title: `The database of ${name} was damaged, and was rebuilt from what was left`,
     risk: "Files that only this server had may be missing, and its disk may be failing.",
     steps: [
       "Check that disk, and compare the servers: `ring verify`",
-      "To see what a backup has beyond that: `ring restore / --from BACKUP --dry-run`",
+      "To list the files that only a backup has: `ring restore / --from BACKUP --dry-run`",
     ],
   };
 }
@@ -197,32 +213,39 @@ export function certificate(problem: NonNullable<Condition["certificate"]>, now:
   const date = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium" });
   const title = until === undefined
     ? `There is no certificate for ${hosts}`
-    : `The certificate of ${hosts} ${until > now ? "ends" : "ended"} on ${date.format(until)}`;
+    : `The certificate of ${hosts} ${until > now ? "expires" : "expired"} on ${date.format(until)}`;
   return {
     title,
     risk: `${until === undefined ? "" : "It was not renewed. "}Without a valid one, browsers do not show the site.` +
       (failure === undefined ? "" : ` ${subject}: ${failure}`),
     steps: [
       certificateStep(problem),
-      ...(until === undefined ? [] : ["With --tls-cert: replace the file. Then: `sudo systemctl reload ring`"]),
+      ...(until === undefined
+        ? []
+        : ["With --tls-cert: replace the file, and send SIGHUP. For a service: `sudo systemctl reload ring`"]),
     ],
   };
 }
 
 function certificateStep({ failure, cause }: NonNullable<Condition["certificate"]>): string {
-  if (failure === undefined) return "With --domain: look for the reason in the log: `journalctl -u ring`";
+  if (failure === undefined) {
+    return "With --domain: look for the reason in the server's log. For a service: `journalctl -u ring`";
+  }
   if (cause === "ring") return "With --domain: remove that cause. The server then orders the certificate by itself";
   const check = cause === "authority"
-    ? "remove that cause, or wait for the next attempt. To retry at once"
-    : "check that the internet works, that DNS leads here, and that port 80 is open. Then";
-  return `With --domain: ${check}: \`sudo systemctl restart ring\``;
+    ? "remove that cause, or wait for the next attempt. To retry at once,"
+    : "check that the internet works, that the DNS record points to this server, and that port 80 is open. Then";
+  return `With --domain: ${check} restart the server. For a service: \`sudo systemctl restart ring\``;
 }
 
 export function port(name: string, { usual, used }: NonNullable<Condition["port"]>): Words {
   return {
     title: `${name} uses port ${used} instead of ${usual}`,
     risk: `Links and bookmarks with port ${usual} do not reach it.`,
-    steps: [`Stop the program that has taken port ${usual}. Then: \`sudo systemctl restart ring\``],
+    steps: [
+      `Stop the program that has taken port ${usual}, and restart the server. ` +
+      "For a service: `sudo systemctl restart ring`",
+    ],
   };
 }
 
@@ -235,11 +258,11 @@ export function droppedFiles(
     ...overwritten > 0 ? [`the last copy of ${countText(overwritten, "overwritten file")}`] : [],
   ];
   return {
-    title: `${name} has dropped ${kinds.join(" and ")} early to make room`,
-    risk: `This server cannot bring ${count === 1 ? "it" : "them"} back any more.`,
+    title: `${name} has evicted ${kinds.join(" and ")} early to free disk space`,
+    risk: `This server cannot restore ${count === 1 ? "it" : "them"} any more.`,
     steps: [
       "If that surprises you, stop the program that changes them: `ring log` shows it",
-      "A backup, or a server with more room, may still have a copy: `ring restore NAME --from BACKUP`",
+      "A backup, or a server with more disk space, may still have a copy: `ring restore NAME --from BACKUP`",
       "To keep such files, give it a larger disk or a higher `--max-bytes`" +
       (protects ? "" : ", or add `--keep-at-least 7d`"),
     ],
@@ -247,10 +270,10 @@ export function droppedFiles(
 }
 
 const flagRisks: Readonly<Record<string, string>> = {
-  "domain": "It no longer serves HTTPS for its domain, so the site and all links at that address are dead.",
-  "notify": "It sends no alarms.",
-  "keep-versions": "Until this is dismissed, it keeps versions for its former time, or for 30 days if that is longer.",
-  "keep-at-least": "Until this is dismissed, it protects deleted and overwritten files for its former time.",
+  "domain": "It no longer serves HTTPS for its domain, so the site and all links at that address are unreachable.",
+  "notify": "It sends no alerts.",
+  "keep-versions": "Until you dismiss this, it keeps versions for as long as before, and for at least 30 days.",
+  "keep-at-least": "Until you dismiss this, it protects deleted and overwritten files for as long as before.",
 } satisfies Record<typeof watchedFlags[number], string>;
 
 export function missingFlag(name: string, flag: string): Words {
@@ -259,7 +282,7 @@ export function missingFlag(name: string, flag: string): Words {
     risk: flagRisks[flag] ?? "It had that flag before.",
     steps: [
       "Start it again with that flag. At a terminal, `ring server` offers its former flags",
-      `If it is a service, type there: \`sudo ring service --install --${flag} …\``,
+      `If it is a service, run there: \`sudo ring service --install --${flag} …\``,
     ],
   };
 }
@@ -267,27 +290,28 @@ export function missingFlag(name: string, flag: string): Words {
 export function webhook(name: string, { failure }: WebhookState): Words {
   return {
     title: `The webhook of ${name} does not accept messages`,
-    risk: `No alarm of that server arrives. The last attempt: ${failure}.`,
+    risk: `You get no alerts from that server. The last attempt: ${failure}.`,
     steps: [
       "Check that machine's connection to the internet. The server tries again every five minutes",
-      "If the URL is wrong, or its token has ended, type there: `sudo ring service --install --notify URL`",
+      "If the URL is wrong or has expired, start it with a new `--notify`. " +
+      "For a service: `sudo ring service --install --notify URL`",
     ],
   };
 }
 
 export function unwatched(name: string): Words {
   return {
-    title: `Nobody would report the death of ${name}`,
+    title: `Nobody would report a failure of ${name}`,
     risk: "It is the only server with --notify.",
-    steps: ["Type on another server: `sudo ring service --install --notify URL`"],
+    steps: ["Start another server with `--notify`, too. For a service: `sudo ring service --install --notify URL`"],
   };
 }
 
 export function dropped(name: string, { versions, bytes }: DroppedEarly): Words {
   return {
-    title: `${name} has dropped older versions of files to make room`,
-    risk: `Since its start it has dropped ${countText(versions, "older version")} (${formatSize(bytes)}) early. ` +
-      "It cannot bring these back with ring undo.",
+    title: `${name} has evicted older versions of files to free disk space`,
+    risk: `Since its start it has evicted ${countText(versions, "older version")} (${formatSize(bytes)}) early. ` +
+      "It cannot restore these with ring undo.",
     steps: ["To keep them all, give it a larger disk, or a higher `--max-bytes`"],
   };
 }
@@ -299,10 +323,10 @@ export function backup(
   if (held !== undefined && trouble === "failed") {
     return {
       title: `The backup on ${machine} has found that most files were deleted`,
-      risk: `Its folder ${held} still has them, and stays. New backups go on.`,
+      risk: `Its folder ${held} still has them, and is kept. New backups continue.`,
       steps: [
-        `To bring the files back: \`ring restore / --from FOLDER/${held}\``,
-        "If the deletion was right: `ring backup FOLDER --yes`",
+        `To restore the files: \`ring restore / --from FOLDER/${held}\``,
+        "If the deletion was intended: `ring backup FOLDER --yes`",
       ],
     };
   }
@@ -316,7 +340,8 @@ export function backup(
       (doneAt === undefined ? "That folder has no complete backup." : "Newer files are not in that backup."),
     steps: [
       failure === undefined
-        ? "Check that the machine is on, and look at its timer: `systemctl status ring-backup ring-backup.timer`"
+        ? "Check that the machine is on, and runs the backup. " +
+          "For a service: `systemctl status ring-backup ring-backup.timer`"
         : "Run the backup by hand to see its error, and remove the cause",
     ],
   };
@@ -340,17 +365,17 @@ export function stuckMirror(mirror: ListedMirror): Words {
     risk: `${
       explainErrors(mirror.stuck.map(({ name, reason }) => reason.replaceAll(name, "")))
     }The folder and the ring differ.`,
-    steps: ["The lines `stuck` of `ring status` have the names and the reasons"],
+    steps: ["`ring status` lists the files and the reasons, in the lines that begin with `stuck`"],
   };
 }
 
-const unmirrored = "Files that are saved there stay on that machine.";
+const unmirrored = "Files that are saved there are not uploaded.";
 
 export function mirrorWithoutFolder(mirror: ListedMirror): Words {
   return {
     title: `The folder of the mirror on ${nameMirror(mirror)} is gone`,
-    risk: "If it was moved or replaced, files that are saved there stay on that machine.",
-    steps: ["Mount its disk, or move the folder back. Or start the mirror at its new place, and dismiss this"],
+    risk: "If it was moved or replaced, files that are saved there are not uploaded.",
+    steps: ["Mount its disk, or move the folder back. Or start the mirror in the new folder, and dismiss this"],
   };
 }
 
@@ -361,7 +386,7 @@ export function mirrorWithoutSecret(mirror: ListedMirror): Words {
   return {
     title: `The mirror on ${nameMirror(mirror)} has not connected since the secret was changed`,
     risk: unmirrored,
-    steps: [`${step}, and type \`ring join\` with it on that machine`],
+    steps: [`${step}, and run \`ring join\` with it on that machine`],
   };
 }
 
@@ -370,6 +395,9 @@ export function silentMirror(mirror: ListedMirror, now: number): Words {
   return {
     title: `The mirror on ${nameMirror(mirror)} has not connected for ${days}`,
     risk: unmirrored,
-    steps: ["If that machine is in use, look at its mirror: `systemctl --user status 'ring-mirror*'`"],
+    steps: [
+      "If that machine is in use, check that `ring mirror` runs there. " +
+      "For a service: `systemctl --user status 'ring-mirror*'`",
+    ],
   };
 }

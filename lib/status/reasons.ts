@@ -4,7 +4,12 @@
  */
 
 const reasons: readonly (readonly [error: RegExp, reason: string])[] = [
-  [/no space left|quota exceeded|not enough space|the disk with .* is full/i, "No space is left on its disk"],
+  // Only servers say "no room left". Any other lack of space is that of the computer with the mirror or the backup.
+  [/\bno room left\b/, "The ring is out of disk space"],
+  [
+    /no space left|quota exceeded|not enough (disk )?space|\bdisk .*is full|^no (room|disk space) for/i,
+    "No space is left on its disk",
+  ],
   [/permission denied|not permitted/i, "The system says: permission denied"],
   [/read-only file system/i, "Its disk is read-only"],
   [/input\/output error|stale file handle/i, "Its disk reports errors"],
@@ -16,9 +21,8 @@ const reasons: readonly (readonly [error: RegExp, reason: string])[] = [
   [/^The backup stays as it is/, "It would delete most of its files"],
   [/^Another `ring backup`/, "Another backup is writing to its folder"],
   [/without --keep/, "Its folder has a backup without --keep"],
-  [/is damaged|has lost/, "A file is damaged"],
+  [/is damaged|has lost|is lost/, "A file is damaged"],
   [/a program (keeps writing|has .*open)/, "A program keeps a file open"],
-  [/no room|is full/, "The ring has no room"],
   [/may (only read|not write|not change)/, "Its key may not write a file"],
   [/private|password|secret/, "A private file could become readable"],
   [/unfinished download/, "A download is unfinished"],

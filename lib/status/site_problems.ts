@@ -59,8 +59,9 @@ export function findDueProblems(about: SeenServer): Found[] {
     found.push({
       kind: "unsaved",
       about,
-      title: `${name} has no room to save the latest changes of the site`,
-      risk: "If it restarts while the other servers are off, it may show replaced files, or close the site.",
+      title: `${name} has no disk space to save the latest changes of the site`,
+      risk: "If it restarts while the other servers are off, it may show replaced files, or answer 503 for the " +
+        "whole site.",
       steps: ["Free some megabytes on its disk"],
     });
   }
@@ -126,7 +127,7 @@ export function findFailingMounts(about: SeenServer): Found[] {
     title: `${nameOf(about.member)} cannot use the store of ${countText(count, "mounted folder")}`,
     risk: "Requests for the files there fail.",
     steps: [
-      "Check the store, and its access key. The server's log has the error: `journalctl -u ring`",
+      "Check the store, and its access key. The server's log has the error. For a service: `journalctl -u ring`",
       "If the store is gone for good: `ring unmount FOLDER/`",
     ],
   }];
@@ -144,7 +145,7 @@ export function withSiteDown(problems: readonly Found[], facts: HealthFacts): re
   const witness = closed ? looksAt(closed, facts)[0]?.by : servers[0]?.member;
   if (!hasSite || !last || !witness || causes.length < forVisitors.length) return problems;
   const title = `${witness.name ?? localAddressOf(witness.address)} cannot reach the site: ${last.title}`;
-  const risk = `No server for visitors answers, so the site is probably down. ${last.risk}`;
+  const risk = `No server that serves visitors answers, so the site is probably down. ${last.risk}`;
   return [{ ...last, title, risk, isSiteDown: true }, ...problems.filter((other) => other !== last)];
 }
 

@@ -118,7 +118,7 @@ export function describeState(facts: RingFacts): PageState {
   if (facts.silentSince !== undefined) return describeOwnGone(facts, live);
   const [worst, ...more] = health?.problems.map((problem) => describeProblem(problem, now)) ?? [];
   const title = `${live.length} of ${countText(members.length, "server")} answer${live.length === 1 ? "s" : ""}`;
-  const why = [`${nameAll(silent)} ${silent.length === 1 ? "is" : "are"} silent.`];
+  const why = [`${nameAll(silent)} ${silent.length === 1 ? "does" : "do"} not answer.`];
   if (silent.length > 1 && silent.length * 2 >= members.length) {
     const told = worst && { why: [`${worst.title}. `, ...worst.why], names: worst.names, more: [worst, ...more] };
     return { tone: "alarm", title, why, steps: alarmSteps, ...told };
@@ -137,22 +137,22 @@ function describeProblem(problem: Problem, now: number): PageState {
 }
 
 const alarmSteps: Part[][] = [
-  [{ strong: "Save a copy now" }, "The files of this server, as one archive on this computer.", {
+  [{ strong: "Save a copy now" }, "All files of this server, as one archive.", {
     action: "save",
     text: "Download all",
   }],
   [
     { strong: "Find what they share" },
-    "They probably have one common cause: check the network, the power and the provider’s account.",
+    "The cause is probably shared: check the network, the power and the provider’s account.",
     { href: "#/servers", text: "See the servers" },
   ],
-  [{ strong: "Start them again" }, "Type this on each of them.", { command: startCommand }],
+  [{ strong: "Start them again" }, "For a service, run this on each.", { command: startCommand }],
 ];
 
 /** Guests cannot repair servers: they only learn whether their page works. */
 function describeForGuest({ silentSince }: RingFacts): State {
   if (silentSince === undefined) return { tone: "calm", title: "Shared with you", why: [] };
-  const why = ["Is this device online? If it is, the link has ended, or the server is off."];
+  const why = ["Is this device online? If so, the link is no longer valid, or the server is off."];
   return { tone: "warn", title: "These files cannot be reached now", why };
 }
 
@@ -170,7 +170,7 @@ function describeOwnGone({ servers, silentSince = 0, now }: RingFacts, live: rea
     return {
       tone: "warn",
       title: "No server answers",
-      why: [`${seen} Is this device online? If it is, start ring on the servers:`],
+      why: [`${seen} Is this device online? If so, start ring on the servers. For a service:`],
       command: startCommand,
     };
   }
@@ -215,7 +215,7 @@ function describeAlone({ joinCommand }: RingFacts): State {
     title: "1 server, and no second copy",
     ...(joinCommand === undefined
       ? { why: [risk], links: [{ href: addRoute, text: "Invite another server" }] }
-      : { why: [`${risk} One line on another machine changes that:`], command: joinCommand }),
+      : { why: [`${risk} To add a server, run on another machine:`], command: joinCommand }),
   };
 }
 

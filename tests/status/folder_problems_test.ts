@@ -53,6 +53,9 @@ Deno.test("the reason of an alarm names no file and no folder", () => {
     "The backup stays as it is: it would delete 90 files: ring restore / --from taxes":
       "It would delete most of its files. ",
     'The disk with "/mnt/usb" is full': "No space is left on its disk. ",
+    'No room for "tax.pdf"': "No space is left on its disk. ",
+    "Cannot save the state of the mirror: its disk is full, or has failed": "No space is left on its disk. ",
+    'Cannot put "tax.pdf": there is no room left on this server\'s disk': "The ring is out of disk space. ",
     "cannot mount /mnt/usb": "Its disk is not mounted. ",
     "the NAS is switched off": "The reason: the NAS is switched off. ",
     "tax.pdf is in the way": "",

@@ -25,7 +25,7 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
   ],
   [{ completeness: lacks("a", 0) }, "behind", "b:4043 is catching up", 1],
   [{ condition: { since, isRepairing: true } }, "behind", "b:4043 is repairing damaged files", 1],
-  [{ completeness: lacks("z", 7) }, "missing", "About 7 files never came from a server that is forgotten now", 1],
+  [{ completeness: lacks("z", 7) }, "missing", "About 7 files existed only on a server that you have forgotten", 1],
   [{ condition: { since, lost } }, "lost", "b:4043 has lost 30 files", 1],
   [
     { condition: { since, failingMounts: { since: 1, count: 1, names: ["films/"] } } },
@@ -58,14 +58,14 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
   [
     { condition: { since, rebuiltAt: 1 } },
     "rebuilt",
-    "The database of b:4043 was damaged, and is rebuilt from what was left",
+    "The database of b:4043 was damaged, and was rebuilt from what was left",
     2,
   ],
   [{ condition: { since, certificate: { hosts: "a.org" } } }, "certificate", "There is no certificate for a.org", 2],
   [
     { condition: { since, certificate: { hosts: "a.org", until: now - 1.5 * dayMs } } },
     "certificate",
-    "The certificate of a.org ended on 22 Dec 2026",
+    "The certificate of a.org expired on 22 Dec 2026",
     2,
   ],
   [
@@ -84,13 +84,13 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
   [
     { condition: { since, dropped: { since: now - 9 * dayMs, lastAt: now - 9 * dayMs, count: 1, names: ["a.jpg"] } } },
     "dropped",
-    "b:4043 has dropped 1 deleted file early to make room",
+    "b:4043 has evicted 1 deleted file early to free disk space",
     2,
   ],
   [
     { dropped: { versions: 2, bytes: 9, lastAt: now - 1 } },
     "dropped",
-    "b:4043 has dropped older versions of files to make room",
+    "b:4043 has evicted older versions of files to free disk space",
     2,
   ],
 ];
@@ -136,16 +136,16 @@ Deno.test("when a server dies, the other one has every file only if it says so",
   assertEquals(riskWith({}), ["a:4043 has every file, and is the only full copy.", 1]);
   assertEquals(riskWith({ files: 393, completeness: lacks("b", 207) }), [`${only} has only 393 of about 600.`, 0]);
   assertEquals(riskWith({ condition: { since, lost } }), [`${only} has lost 30 files.`, 0]);
-  assertEquals(riskWith({ isOlder: true }), [`${only} an older release.`, undefined]);
+  assertEquals(riskWith({ isOlder: true }), [`${only} runs an older release, and may lack files.`, undefined]);
   assertEquals(riskWith({ completeness: lacks("b", 0) }), [
-    `${only} has not compared with a server that is gone.`,
+    `${only} may lack files of a server that is gone.`,
     undefined,
   ]);
 });
 
 Deno.test("a server that is not admitted is not told to start", () => {
   const [problem] = healthWith({ a: {}, b: { status: "dead", distrust: "it has another secret" } }).problems;
-  assertMatch(problem?.steps[0] ?? "", /is not admitted: it has another secret/);
+  assertMatch(problem?.steps[0] ?? "", /rejects it: it has another secret/);
 });
 
 Deno.test("servers that are each whole, but differ, are a problem", () => {

@@ -68,7 +68,7 @@ Deno.test("a disk that is full again within an hour is not sent again, and one t
   const full = withB({ readOnly: true });
   assertEquals(play([full, 60], [well, 3000], [full, 60], [well, 4000], [full, 60]), [
     "30: b:4043 is full, and takes no new files",
-    "6720: b:4043 has room again",
+    "6720: b:4043 has free disk space again",
     "7150: b:4043 is full, and takes no new files",
   ]);
 });
@@ -89,7 +89,7 @@ Deno.test("a problem that is dismissed, hidden by another one, or given up gets 
     [clock, clock, [], { isDismissed: () => true }],
     [flag, withCondition({ flags: ["domain"] }), ["b:4043 has its --domain again"]],
     [flag, well, []],
-    [room, well, ["b:4043 has room again"]],
+    [room, well, ["b:4043 has free disk space again"]],
     [room, withB({ readOnly: true }), ["b:4043 is full, and takes no new files"]],
     [certificate, well, ["No certificate is missing or overdue any more"]],
     [certificate, withB({ status: "dead" }), ["b:4043 does not answer"]],

@@ -10,6 +10,8 @@ export interface Difference
   extends Partial<Pick<StatusAnswer, "files" | "bytes" | "readOnly" | "condition" | "dropped">> {
   readonly status?: ListedMember["status"];
   readonly completeness?: Partial<CompletenessReport>;
+  readonly address?: string;
+  readonly goneSince?: number;
   readonly isOlder?: true;
   readonly isUnmet?: true;
   readonly isHidden?: true;
@@ -24,11 +26,15 @@ export function memberOf(id: string, status: ListedMember["status"] = "alive"): 
 
 /** The health of a ring whose servers have these IDs. */
 export function healthWith(ring: Readonly<Record<string, Difference>>, facts: Partial<HealthFacts> = {}): Health {
-  const members = Object.entries(ring).map(([id, { status }]) => memberOf(id, status));
+  const members = Object.entries(ring).map(([id, { status, address }]) => ({
+    ...memberOf(id, status),
+    ...(address && { address }),
+  }));
   const servers = members.map((member): SeenServer => {
     const { id, address } = member;
-    const { status: _, completeness, isOlder, without, distrust, isUnmet, isHidden, ...fields } = ring[id] ?? {};
-    if (!isLive(member)) return { member, distrust, isUnmet: isUnmet === true, isForVisitors: !isHidden };
+    const { status: _, completeness, isOlder, without, distrust, isUnmet, isHidden, goneSince, ...fields } = ring[id] ??
+      {};
+    if (!isLive(member)) return { member, distrust, goneSince, isUnmet: isUnmet === true, isForVisitors: !isHidden };
     const whole = { isComplete: true, uncompared: [], lacking: 0, collectedUpTo: stampZero };
     return {
       member,

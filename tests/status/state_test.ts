@@ -56,11 +56,11 @@ const states: Record<string, readonly [Facts, string, string, string]> = {
   ],
   "one is silent, and the health does not have that yet": [
     { servers: servers(3, (index) => index === 1 ? silent : {}), ...stored },
-    ...["warn", "2 of 3 servers answer", "10.0.0.2 is silent."] as const,
+    ...["warn", "2 of 3 servers answer", "10.0.0.2 does not answer."] as const,
   ],
   "three of a hundred are silent, and a reader looks": [
     { servers: servers(100, (index) => index > 96 ? silent : {}), ...forReader },
-    ...["warn", "97 of 100 servers answer", "10.0.0.98, 10.0.0.99 and 10.0.0.100 are silent."] as const,
+    ...["warn", "97 of 100 servers answer", "10.0.0.98, 10.0.0.99 and 10.0.0.100 do not answer."] as const,
   ],
   "most are gone": [
     { servers: servers(20, (index) => index > 0 ? silent : {}), ...stored, health: healthWith(gone) },
@@ -68,7 +68,7 @@ const states: Record<string, readonly [Facts, string, string, string]> = {
   ],
   "most are gone, and a reader looks": [
     { servers: servers(20, (index) => index > 0 ? silent : {}), ...forReader },
-    ...["alarm", "1 of 20 servers answers", "and 16 more are silent."] as const,
+    ...["alarm", "1 of 20 servers answers", "and 16 more do not answer."] as const,
   ],
   "the server is gone that the page came from": [{
     servers: servers(3, (index) => index === 0 ? silent : {}),
@@ -102,7 +102,7 @@ const states: Record<string, readonly [Facts, string, string, string]> = {
   ],
   "there is one server": [
     { servers: servers(1), ...stored, joinCommand: "ring server --prev-port 4043" },
-    ...["late", "1 server, and no second copy", "One line on another machine"] as const,
+    ...["late", "1 server, and no second copy", "run on another machine"] as const,
   ],
   "there are no files": [
     { servers: servers(3), ...stored, files: 0 },
@@ -145,7 +145,7 @@ Deno.test("describeState() says what to do whenever somebody has to do something
 
 Deno.test("describeState() does not mistake a port for the name of a server", () => {
   const ports = servers(3, (index) => ({ name: `${4043 + index}`, ...(index === 1 ? silent : {}) }));
-  assertEquals(describeState({ servers: ports, now }).why, ["Server 4044 is silent."]);
+  assertEquals(describeState({ servers: ports, now }).why, ["Server 4044 does not answer."]);
 });
 
 Deno.test("describeState() shows a problem of each kind, however calm the servers look", () => {
