@@ -6,6 +6,7 @@
  * A new ability needs a row here, and its field in `lib/protocol/wire/status_messages.ts`.
  * `tests/e2e/older_releases/abilities_test.ts` compares the table with the released programs.
  */
+import { localAddressOf } from "./address.ts";
 
 /** The releases, the oldest first. Those before 0.9.0 all call themselves 0.1.0, so they go by their commits. */
 const unnumbered = ["298c1a54", "10f43019", "1cb40d3e", "acb5577a", "b001c4b7", "a824f753"] as const;
@@ -32,8 +33,8 @@ export const abilities = {
   namesObjects: { since: "b001c4b7", absence: "shows objects with unusual keys only over S3", isConstant: true },
   packs: { since: "b001c4b7", absence: "accepts no packs of small files" },
 
-  lines: { since: "a824f753", absence: "cannot connect to servers behind a router", isConstant: true },
-  page: { since: "a824f753", absence: "serves the page with the site" },
+  lines: { since: "a824f753", absence: "cannot connect to servers behind NAT", isConstant: true },
+  page: { since: "a824f753", absence: "serves the web UI on the site's port" },
   pieces: { since: "a824f753", absence: "sends large files only whole", isConstant: true },
   withPrivateFlag: { since: "a824f753", absence: "follows only its own --private" },
 
@@ -42,16 +43,16 @@ export const abilities = {
   bodies: { since: "0.10.0", absence: "sends small files only one by one", isConstant: true },
   completeness: { since: "0.10.0", absence: "does not report what it lacks or has lost" },
   health: { since: "0.10.0", absence: "does not list the problems of the ring" },
-  keepsDeleted: { since: "0.10.0", absence: "has no room to undo a large deletion" },
+  keepsDeleted: { since: "0.10.0", absence: "keeps too few deleted files to undo a large deletion" },
   keepsSite: { since: "0.10.0", absence: "does not know site folders", isConstant: true },
   listsMarked: { since: "0.10.0", absence: "lists a private folder only whole", isConstant: true },
 
-  bin: { since: "1.0.0", absence: "does not know the bin", isConstant: true },
+  bin: { since: "1.0.0", absence: "has no trash", isConstant: true },
   judges: { since: "1.0.0", absence: "cannot check a change without making it", isConstant: true },
   knowsComputers: { since: "1.0.0", absence: "does not know the keys of computers", isConstant: true },
 
   namesGains: { since: "1.1.0", absence: "does not say which links gain files", isConstant: true },
-  listsAccess: { since: "1.1.0", absence: "does not note who uses the secret", isConstant: true },
+  listsAccess: { since: "1.1.0", absence: "does not record who uses the secret", isConstant: true },
   expectsBackups: { since: "1.1.0", absence: "learns of a backup only when it runs", isConstant: true },
 
   undoesForKeys: { since: "1.4.0", absence: "undoes a deploy only with the ring's secret", isConstant: true },
@@ -75,5 +76,5 @@ export function releasesWithout(ability: Ability): string {
 
 /** Says that a server lacks an ability. `server` begins the sentence; the caller adds what to do. */
 export function describeAbsence(ability: Ability, server = "a server"): string {
-  return `${server} runs ${releasesWithout(ability)}, which ${abilities[ability].absence}`;
+  return `${localAddressOf(server)} runs ${releasesWithout(ability)}, which ${abilities[ability].absence}`;
 }

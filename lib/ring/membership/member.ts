@@ -11,7 +11,7 @@
  * is ever wrong, and two servers with the same list see the same circle. Zave ("How to Make Chord
  * Correct", 2015) shows what pointers cost.
  */
-import { type Address, parseAddress } from "../address.ts";
+import { type Address, localAddressOf, parseAddress } from "../address.ts";
 import { assert } from "../assert.ts";
 import type { FileRecord } from "../file_record.ts";
 import type { Command, Insert, MemberMessage, Refuse, Update } from "../message.ts";
@@ -318,7 +318,7 @@ export class Membership {
     assert(id !== this.#parts.self, `a server declared itself ${status}`);
     const member = this.get(id);
     if (member === undefined || !this.merge([{ ...member, status }])) return;
-    this.#parts.effects.log("warning", `${member.address} is ${status}`);
+    this.#parts.effects.log("warning", `${localAddressOf(member.address)} is ${status}`);
     this.announce();
   }
 
@@ -365,8 +365,8 @@ export class Membership {
     this.#isCutOff = true;
     effects.log(
       "warning",
-      `The other servers cannot connect to ${address}, so this server takes no part in the ring: open TCP port ` +
-        `${parseAddress(address)?.port} in its firewall`,
+      `The other servers cannot connect to ${localAddressOf(address)}, so this server takes no part in the ring: ` +
+        `open TCP port ${parseAddress(address)?.port} in its firewall`,
     );
   }
 
@@ -416,8 +416,8 @@ export class Membership {
       status: 409,
       intended: self,
       uptime: this.#uptime,
-      error: `The server at ${this.self?.address} has run for longer with the same identity. ` +
-        "One of the two data directories is a copy: start this server with an empty --data",
+      error: `The server at ${localAddressOf(this.self?.address ?? "")} has run for longer with the same identity. ` +
+        "One of the two data folders is a copy: start this server with an empty --data",
     };
   }
 

@@ -205,6 +205,10 @@ export class OwnDelays {
     if (at < this.#notedPause.at + pauseNoteMs && ms < 2 * this.#notedPause.ms) return;
     this.#notedPause = { ms, at };
     const seconds = Math.round(ms / 1000);
-    effects.log("warning", `This server was stopped for ${seconds} s or had no CPU time, or its clock was set`);
+    effects.log(
+      "warning",
+      `This server was stopped for ${seconds} s or had no CPU time, or its clock was changed. ` +
+        "It catches up by itself",
+    );
   }
 }

@@ -242,7 +242,7 @@ function joinNames(a: readonly string[], b: readonly string[]): readonly string[
 
 const olderServerError = describeAbsence("changes", "A server");
 
-const unknownError = "Others may have changed the same files at the same time, so the outcome is " +
-  "unknown; look, and try again";
+const unknownError = "Others may have changed the same files at the same time, so the outcome is unknown; check the " +
+  "files, and try again";
 
-const busyError = "Others write these files at the same time; try again";
+const busyError = "Other clients are writing these files at the same time; try again";

@@ -220,7 +220,7 @@ export class Reads {
           });
         }
         const name = JSON.stringify(item);
-        const error = `Cannot tell whether there is a file ${name}: not every server has answered`;
+        const error = `Cannot tell whether there is a file ${name}: not every server has answered; try again`;
         then({ outcome: "unknown", error });
       },
     });

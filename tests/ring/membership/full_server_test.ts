@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { hideAddress } from "../../../lib/ring/address.ts";
 import { checkIntervalDefaultMs as interval } from "../../../lib/ring/membership/failure_detector.ts";
 import { envelope, inRing, last, type Server } from "../harness.ts";
 import { addressOf, idOf, memberOf, nameOf } from "../sample.ts";
@@ -27,8 +28,23 @@ Deno.test("a server notes once that another one is full", () => {
   for (let time = 0; time < 2; time++) server.hear({ ...check, wall: 0 });
   assertEquals(fullOnes(server), []);
   assertEquals(server.effectsOf("note").map(({ level, text }) => `${level} ${text}`), [
-    `warning ${addressOf("B")} is full: it takes no files until there is room`,
+    `warning ${addressOf("B")} is full: it takes no new files until it has free disk space`,
     `info ${addressOf("B")} is not full any more`,
+  ]);
+});
+
+Deno.test("the log names a hidden server by its address in its own network", () => {
+  const server = inRing("B", "C");
+  const hidden = memberOf("B", { incarnation: 2, address: hideAddress("192.168.1.10:4043", idOf("B")) });
+  server.learn("C", hidden);
+  server.hear({ type: "CHECK", ...envelope("B"), sequence: 1, list: "", files: "", wall: 0, full: true });
+  server.answering.delete("B");
+  server.advance(10 * interval);
+  const texts = server.effectsOf("note").map(({ text }) => text).filter((text) => text.startsWith("192.168."));
+  assertEquals(texts.map((text) => text.split(" ", 3).join(" ")), [
+    "192.168.1.10:4043 is full:",
+    "192.168.1.10:4043 is suspect",
+    "192.168.1.10:4043 is dead",
   ]);
 });
 

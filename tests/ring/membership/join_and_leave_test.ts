@@ -364,7 +364,7 @@ Deno.test("an INSERT into a list full of live members is refused", () => {
   });
   server.learn("B", memberOf("B"), ...others);
   server.hear(insertOf("D"));
-  assertStringIncludes(refusalOf(server), `${membersMax} members, and no room for more`);
+  assertStringIncludes(refusalOf(server), `${membersMax} servers, which is the limit`);
   assertEquals(server.sent("INSERTED"), []);
 });
 
@@ -373,7 +373,7 @@ Deno.test("an INSERT is refused if there is no position left after the receiver"
   const position = "0".repeat(positionDigitsMax - 2) + "01";
   server.learn("B", memberOf("B", { position }));
   server.hear(insertOf("D"));
-  assertStringIncludes(refusalOf(server), "no place left");
+  assertStringIncludes(refusalOf(server), "no free position");
   assertEquals(server.circle, "A B");
 });
 

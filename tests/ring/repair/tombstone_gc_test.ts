@@ -34,7 +34,7 @@ Deno.test("a server drops many tombstones in several transactions", () => {
 
 Deno.test("a server that is not in the ring yet drops nothing", () => {
   const server = new Server({ previous: addressOf("B") }).start();
-  const error = "This server is not in the ring yet";
+  const error = "This server has not joined the ring yet; try again";
   assertEquals(server.collectAnswerTo(server.collect()), { type: "GC", status: 503, error });
 });
 
@@ -180,7 +180,7 @@ Deno.test("if not every server answers the SURVEY in time, nothing is dropped", 
   const server = inRingWithTombstones(1, "B", "C");
   const request = server.collect();
   server.advance(collectTimeoutMs);
-  const error = "Not every server has answered; nothing is dropped";
+  const error = "Not every server has answered, so no tombstone was dropped; try again";
   assertEquals(server.collectAnswerTo(request), { type: "GC", status: 503, error });
   assertEquals(server.disk.records.size, 1);
 });
@@ -247,7 +247,7 @@ Deno.test("a COLLECT that not every server answers in time has an unknown outcom
   server.advance(dropTimeoutMs - 1);
   assertEquals(server.collectAnswerTo(request), undefined);
   server.advance(1);
-  const error = "Not every server has confirmed that it dropped its tombstones";
+  const error = "Not every server has confirmed that it dropped its tombstones; try again";
   assertEquals(server.collectAnswerTo(request), { type: "GC", status: 504, error });
 });
 

@@ -101,7 +101,7 @@ Deno.test("search() sends the FIND again every second, and fails after findTimeo
   }
   assertEquals(harness.searches, []);
   harness.wake(resendMs);
-  const error = 'Cannot tell whether there is a file "a": not every server has answered';
+  const error = 'Cannot tell whether there is a file "a": not every server has answered; try again';
   assertEquals(harness.searches, [{ outcome: "unknown", error }]);
 });
 

@@ -186,7 +186,7 @@ Deno.test("GET is never answered 404 if a live member was skipped: the FIND is r
   server.advance(resendMs);
   assertEquals(sentRound(server).attempt, 1);
   server.advance(findTimeoutMs - resendMs);
-  const error = 'Cannot tell whether there is a file "a": not every server has answered';
+  const error = 'Cannot tell whether there is a file "a": not every server has answered; try again';
   assertEquals(server.answerTo(request), { type: "GET", item: "a", status: 503, error });
 });
 

@@ -9,7 +9,7 @@ Deno.test("a write is refused while fewer servers are live than minCopies", () =
   server.learn("B", memberOf("C", { status: "dead" }));
   const answer = server.forget().answerTo(server.ask(putOf("a", "text")));
   assertEquals(answer?.status, 503);
-  assertStringIncludes(answer?.error ?? "", "3 copies are asked for, and 2 servers are live");
+  assertStringIncludes(answer?.error ?? "", "3 copies are required (--min-copies), but only 2 servers are live");
   assertEquals(server.effects.map(({ type }) => type), ["answer"]);
 });
 
@@ -132,7 +132,7 @@ Deno.test("a server logs once for each clock that it differs, with both times", 
   const texts = () => server.effectsOf("note").map(({ text }) => text).filter(isAboutClocks);
   assertEquals(texts(), [
     `The clock of ${addressOf("B")} shows 2026-01-02 00:00:01 UTC, this server's clock ` +
-    "2026-01-01 00:00:01 UTC. Correct the wrong one: until then its server takes no files",
+    "2026-01-01 00:00:01 UTC. Correct the wrong clock: until then, its server refuses writes",
   ]);
   tellClock(server, "B", 0);
   server.advance(1000);

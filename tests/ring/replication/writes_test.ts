@@ -106,7 +106,7 @@ Deno.test("PUT is answered 507 only if no server could store the file", () => {
   server.disk.full = true;
   const request = server.ask(putOf("a", "text"));
   report(server, "B", { deed: "failed" });
-  const error = "There is no room left on any server's disk, or within its --max-bytes and --max-files";
+  const error = "There is no room left on any server: free some disk space, or raise --max-bytes or --max-files";
   assertEquals(server.answerTo(request), { type: "PUT", item: "a", status: 507, error });
 });
 
@@ -210,7 +210,7 @@ Deno.test("the stamp of a write is above all stamps that this server has stored 
 Deno.test("a request to a server that is not in the ring yet is answered 503", () => {
   const server = new Server({ previous: addressOf("B") }).start();
   const request = server.ask(putOf("a", "text"));
-  const error = "This server is not in the ring yet";
+  const error = "This server has not joined the ring yet; try again";
   assertEquals(server.answerTo(request), { type: "PUT", item: "a", status: 503, error });
 });
 
@@ -219,7 +219,7 @@ Deno.test("requests above requestsMax are answered 503 until another one has end
   server.held.add("look");
   for (let n = 0; n < requestsMax; n++) server.ask({ type: "GET", item: `file ${n}` });
   const refused = server.ask({ type: "GET", item: "a" });
-  const error = `This server has ${requestsMax} requests under way; try again`;
+  const error = `This server has ${requestsMax} requests in progress; try again`;
   assertEquals(server.answerTo(refused), { type: "GET", item: "a", status: 503, error });
   assertEquals(server.effectsOf("refused"), [{ type: "refused", bound: "requests" }]);
   const [look] = server.jobs("look");
