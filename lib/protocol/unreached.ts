@@ -18,6 +18,6 @@ export function describeUnreached(servers: readonly UnreachedServer[]): string {
   });
   const risk = servers.every(({ onlyRemoves }) => onlyRemoves)
     ? "visitors may still get the removed files there"
-    : "readers who have lost access may still get in there";
+    : "readers who have lost access may still get files there";
   return `${names.join(", ")} ${names.length === 1 ? "has" : "have"} not stored this change: ${risk}`;
 }

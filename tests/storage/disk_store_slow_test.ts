@@ -81,7 +81,7 @@ testInDirectory("openDiskStore() refuses a directory that is in use", async (dir
     const error = assertThrows(() => openDiskStore(directory), StoreOpenError);
     assertEquals(
       error.message,
-      `Cannot open the store in "${directory}": it is in use by another ring server ` + `(process ${Deno.pid})`,
+      `Cannot open the data folder "${directory}": it is in use by another ring server ` + `(process ${Deno.pid})`,
     );
   });
   await visit(directory, () => {});
@@ -101,8 +101,8 @@ testInDirectory("openDiskStore() refuses the format of another version", async (
 testInDirectory("openDiskStore() refuses files and databases that are not a store", (directory) => {
   const file = `${directory}/file`;
   Deno.writeTextFileSync(file, "");
-  assertThrows(() => openDiskStore(file), StoreOpenError, "it is not a directory");
-  assertThrows(() => openDiskStore(`${file}/data`), StoreOpenError, "it is not a directory");
+  assertThrows(() => openDiskStore(file), StoreOpenError, "it is not a folder");
+  assertThrows(() => openDiskStore(`${file}/data`), StoreOpenError, "it is not a folder");
 
   const text = `${directory}/text`;
   Deno.mkdirSync(text);

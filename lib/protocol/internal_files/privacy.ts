@@ -60,10 +60,8 @@ export function isTopFolder(place: string): boolean {
 
 /** The error for a request to open another place in a ring with a site folder. */
 export function onlyTopFolders(place: string): string {
-  return `${
-    quoteText(place || "/")
-  } stays private: in a ring with a site folder, only the secret publishes, and only ` +
-    "whole top folders. To show a file, copy it into the site's folder, or share it with a link";
+  return `${quoteText(place || "/")} stays private: in a ring with a site folder, only the owner can publish, and ` +
+    "only whole top-level folders. To show a file, copy it into the site's folder, or share it with a link";
 }
 
 /** The record of a privacy. */

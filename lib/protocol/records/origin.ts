@@ -113,9 +113,9 @@ export function factsWithoutOrigin(record: Pick<FileRecord, "more">): string | u
 
 /** The error for an undo without an ID, if the last command is this one of a mirror. That may be a first upload. */
 export function mirrorSaveText(id: string): string {
-  return "The last change from this machine is a mirror's, so the undo needs an ID. " +
-    "Taking it back would delete the files that it has added, in every mirrored folder, also the originals. " +
-    `If you want that, or it has only changed or deleted files, type \`ring undo ${id}\``;
+  return "The last change from this machine was made by a mirror, so the undo needs an ID. An undo would delete the " +
+    "files that the mirror has added, in every mirrored folder, including the originals. If you want that, or the " +
+    `mirror has only changed or deleted files, run \`ring undo ${id}\``;
 }
 
 /** Whether one command has written both records. */

@@ -131,11 +131,11 @@ export async function greet(connection: FrameConnection, party: Party): Promise<
 function describeMismatch({ user, computer }: Secret): string {
   if (computer !== undefined) {
     return "The server does not accept this computer: it was forgotten, the ring has another secret, or the server " +
-      `runs ${releasesWithout("knowsComputers")}. Type \`ring join\` with a new invitation`;
+      `runs ${releasesWithout("knowsComputers")}. Run \`ring join\` with a new invitation`;
   }
-  if (user === undefined) return "The server has another secret";
-  return `The server does not accept the key ${user}: the password is wrong, the key was removed or ` +
-    "made again, or the server runs an older release";
+  if (user === undefined) return "The server has another secret: join again with a new invitation";
+  return `The server does not accept the key ${user}: the password is wrong, the key was revoked or replaced, or ` +
+    "the server runs an older release";
 }
 
 /**
@@ -158,7 +158,7 @@ export async function welcome(connection: FrameConnection, party: Party): Promis
   const proof = await receiveFromStranger(connection);
   const known = proof.type === "PROOF" ? proverOf(proof, secret, { purpose: diallerPurpose, facts }) : undefined;
   if (known === undefined) {
-    throw unproven("This ring has another secret");
+    throw unproven("This ring has another secret: join again with a new invitation");
   }
   if (isDowngraded(party, dialler)) throw unproven(downgraded);
   return role;

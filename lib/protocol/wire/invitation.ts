@@ -69,7 +69,10 @@ export function formatInvitation(secret: Secret, { address, end }: { address: Ad
 export function parseInvitation(text: string): Invitation {
   const [server = "", token, ...rest] = text.trim().split("/");
   if (token === undefined || rest.length > 0) {
-    throw new InvitationError("An invitation is an address, a slash and 36 characters");
+    throw new InvitationError(
+      "This is not an invitation, which has an address, a slash and 36 characters. `ring " +
+        "invite` prints one",
+    );
   }
   const address = longAddress(server);
   if (address === undefined) {
@@ -78,7 +81,8 @@ export function parseInvitation(text: string): Invitation {
   const number = decode(token);
   if (number === undefined && Secret.isGenerated(token)) {
     throw new InvitationError(
-      "This has the ring's secret, which belongs into --secret-file; `ring invite` prints an invitation",
+      "This contains the ring's secret, and is not an invitation. Use the secret with --secret-file, or run `ring " +
+        "invite`",
     );
   }
   if (number === undefined) {
@@ -89,7 +93,9 @@ export function parseInvitation(text: string): Invitation {
   }
   const content = number >> BigInt(checkBits);
   if ((number & (1n << BigInt(checkBits)) - 1n) !== checkOf(shortAddress(address), content)) {
-    throw new InvitationError("The invitation has a typing error, or a part of another one");
+    throw new InvitationError(
+      "The invitation is mistyped or damaged: copy it again, or create a new one with `ring invite`",
+    );
   }
   const key = (content & (1n << BigInt(8 * keyBytes)) - 1n).toString(16).padStart(2 * keyBytes, "0");
   return { address, end: Number(content >> BigInt(8 * keyBytes)), key: new Secret(key) };
@@ -117,8 +123,8 @@ export function parseKeyInvitation(text: string): KeyInvitation | undefined {
  */
 export function invitationFault(end: number, now: number): string | undefined {
   if (end * 1000 > now) return undefined;
-  return `This invitation ended at ${textOf(end * 1000)} UTC, and the server's clock shows ` +
-    `${textOf(now)} UTC: create a new invitation with \`ring invite\``;
+  return `This invitation expired at ${textOf(end * 1000)} UTC, and the server's clock shows ${textOf(now)} UTC: ` +
+    "create a new invitation with `ring invite`";
 }
 
 /** A time as `2027-01-15 08:00`. */

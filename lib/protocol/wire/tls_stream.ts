@@ -260,8 +260,8 @@ const wrongHostCode = "ERR_TLS_CERT_ALTNAME_INVALID";
 const certifiedCode = "ERR_RING_CERTIFIED";
 
 /** The advice for a certificate of an unknown authority. */
-export const needsAuthority = "This ring speaks TLS: name its authority with --tls-ca (a server also needs " +
-  "its own certificate, with --tls-cert and --tls-key)";
+export const needsAuthority = "This ring requires TLS: name its authority with --tls-ca (a server also needs its " +
+  "own certificate, with --tls-cert and --tls-key)";
 
 /** The error codes of `node:tls` for a certificate from an unknown authority. */
 const unknownAuthority: ReadonlySet<unknown> = new Set([
@@ -299,7 +299,7 @@ export function connectReason(
   const peerCertificate: Partial<PeerCertificate> = socket.getPeerCertificate() ?? {};
   const { valid_from: from, valid_to: to, subjectaltname: hosts } = peerCertificate;
   if (code === notTlsCode) {
-    return "The server does not speak TLS: start it with --tls-cert and --tls-key, or connect without TLS";
+    return "The server does not use TLS: start it with --tls-cert and --tls-key, or connect without TLS";
   }
   if (code === certifiedCode) return needsAuthority;
   if (error instanceof ConnectionError || code === "ECONNRESET") return undefined;
@@ -316,7 +316,7 @@ export function connectReason(
   }
   if (unknownAuthority.has(code)) {
     return hasAuthority
-      ? "The server's certificate is not of the authority that --tls-ca names"
+      ? "The server's certificate is not from the authority that --tls-ca names"
       : "The server's certificate is from an unknown authority: name the ring's authority with --tls-ca";
   }
   return `The TLS handshake with the server has failed: ${error.message}`;

@@ -55,7 +55,7 @@ export class ThumbnailFiles implements ThumbnailStore {
     const { hasBody, bytesLeft } = this.#store;
     if (!hasBody(sha256) || (bytesLeft() ?? Infinity) < spaceBytesMin) return false;
     this.#mayHaveAny = true;
-    return ifSpace("store a small picture", () => {
+    return ifSpace("store a thumbnail", () => {
       makeDirectory(this.#directory);
       const bytes = Buffer.concat([thumbnail, checkOf(thumbnail)]);
       this.#changing(this.#pathOf(sha256, size), (path) => Deno.writeFileSync(path, bytes));

@@ -118,7 +118,7 @@ export function errorOfAnswer(reason: StoreReason, { address, accessKey, now }: 
   const describe = (): string => {
     switch (kind) {
       case "noBucket":
-        return `There is no bucket ${quoteText(address.bucket)} at ${host}: make it, or correct the name`;
+        return `There is no bucket ${quoteText(address.bucket)} at ${host}: create it, or correct the name`;
       case "refused":
         if (code === "InvalidAccessKeyId") return `The store at ${host} has no access key ${key}`;
         if (code === "SignatureDoesNotMatch") {

@@ -338,7 +338,7 @@ export class Compaction {
 
   #open(sha256: string, opened: DisposableStack): BodyReader {
     const body = this.#options.bodies.open(sha256);
-    if (body === undefined) throw new BodyDamagedError("Cannot read a body: it is missing");
+    if (body === undefined) throw new BodyDamagedError("Cannot read the content of a file: it is missing");
     return opened.adopt(body, (body) => body.close());
   }
 

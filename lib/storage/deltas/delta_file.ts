@@ -91,7 +91,7 @@ export function segmentsOf({ size, copies }: Table): readonly Segment[] {
 }
 
 function damaged(cause?: unknown): BodyDamagedError {
-  return new BodyDamagedError("Cannot read a body: the file of its difference is damaged", { cause });
+  return new BodyDamagedError("Cannot read an older version: its delta file is damaged", { cause });
 }
 
 function asDamage(error: unknown): unknown {

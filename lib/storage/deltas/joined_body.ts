@@ -60,7 +60,7 @@ export class JoinedBody implements UncheckedBody {
     } catch (error) {
       // Callers expect this error only when they open a body.
       if (!isTooManyOpenFiles(error)) throw error;
-      throw new BodyUnavailableError("Cannot read a body: too many files are open", { cause: error });
+      throw new BodyUnavailableError("Cannot read an older version: too many files are open", { cause: error });
     }
   }
 
@@ -109,9 +109,9 @@ export class JoinedBody implements UncheckedBody {
 }
 
 function removed(): BodyUnavailableError {
-  return new BodyUnavailableError("Cannot read a body: it was removed, or its base is missing");
+  return new BodyUnavailableError("Cannot read an older version: it was removed, or its base is missing");
 }
 
 function incomplete(): BodyDamagedError {
-  return new BodyDamagedError("Cannot read a body: a part of its difference is missing");
+  return new BodyDamagedError("Cannot read an older version: a part of its delta is missing");
 }

@@ -29,7 +29,7 @@ export class Capacity {
     if (this.#isDiskFull) return 0;
     // The reserve takes its space back first.
     const free = space.isFull ? -space.missingBytes : space.bytesLeft ?? Infinity;
-    const disk = Math.max(0, free + gauge.bytes + attempt("look for room", () => abandoned.knownBytes));
+    const disk = Math.max(0, free + gauge.bytes + attempt("check the free disk space", () => abandoned.knownBytes));
     const bytes = Math.min(disk, protection.bytesLeft, quota.bytesLeft(writer.totals));
     return bytes === Infinity ? undefined : bytes;
   }
@@ -56,7 +56,7 @@ export class Capacity {
   }
 
   canHold(body: NewBody): boolean {
-    const fits = () => attempt("look for room", () => this.#parts.eviction.canHold(body));
+    const fits = () => attempt("check the free disk space", () => this.#parts.eviction.canHold(body));
     const { isList, size = inlineBytesMax, following = 0 } = body;
     // A write checks small bodies itself, as it knows which of them are new.
     const onDisk = isList || body.isInline ? 0 : size + (following < Infinity ? following : 0);
@@ -68,10 +68,10 @@ export class Capacity {
    * possible.
    */
   #checkDiskAgain(): boolean {
-    return attempt("look for room", () => this.#parts.space.shrinkLog());
+    return attempt("check the free disk space", () => this.#parts.space.shrinkLog());
   }
 
   get #isDiskFull(): boolean {
-    return attempt("look for room", () => this.#parts.eviction.isFull);
+    return attempt("check the free disk space", () => this.#parts.eviction.isFull);
   }
 }

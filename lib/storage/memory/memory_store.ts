@@ -541,7 +541,7 @@ export class MemoryStore implements Store {
 }
 
 function fullError(): StoreFullError {
-  return new StoreFullError("Cannot write a body: the memory for files is full");
+  return new StoreFullError("Cannot store a file: the memory for files is full");
 }
 
 interface MemoryBodyWriterOptions {

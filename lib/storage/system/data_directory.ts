@@ -77,7 +77,7 @@ export function lockDirectory(path: string): Deno.FsFile {
   if (!file.tryLockSync(true)) {
     const { process } = readLock(file);
     throw new StoreInUseError(
-      `Cannot open the store in "${path}": it is in use by another ring server` +
+      `Cannot open the data folder "${path}": it is in use by another ring server` +
         (process === undefined ? "" : ` (process ${process})`),
     );
   }

@@ -113,7 +113,7 @@ export function openError(directory: string, error: unknown): unknown {
   }
   const reason = openReason(error);
   if (reason === undefined) return error;
-  return new StoreOpenError(`Cannot open the store in "${directory}": ${reason}`, { cause: error });
+  return new StoreOpenError(`Cannot open the data folder "${directory}": ${reason}`, { cause: error });
 }
 
 function openReason(error: Error): string | undefined {
@@ -123,7 +123,7 @@ function openReason(error: Error): string | undefined {
   if (error instanceof Deno.errors.PermissionDenied) {
     return "permission denied; give the folder and all its files to the user who runs the server, with chown -R";
   }
-  if (error instanceof Deno.errors.NotADirectory) return "it is not a directory";
+  if (error instanceof Deno.errors.NotADirectory) return "it is not a folder";
   if (codeOf(error) === undefined) return undefined;
   if (isFull(error)) return "the disk is full";
   return reasonOf(error);

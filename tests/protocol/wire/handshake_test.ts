@@ -137,7 +137,7 @@ Deno.test("an invited machine is accepted as a guest, only over TLS, until the i
   const tls = { endPoint: "AA:01" };
   assertEquals(await invite(now + 60, tls), "guest");
   assertStringIncludes(await invite(now + 60, {}), "needs TLS");
-  assertStringIncludes(await invite(now - 60, tls), "This invitation ended at");
+  assertStringIncludes(await invite(now - 60, tls), "This invitation expired at");
   const foreign = invitationKey(otherSecret, now + 60);
   assertStringIncludes(await invite(now + 60, tls, foreign), "secret");
   // An invitation whose end was changed to a later time.

@@ -54,18 +54,18 @@ Deno.test("parseInvitation() detects a typing error at any place", () => {
       const at = start + index;
       fc.pre(line[at] !== character);
       const text = `${line.slice(0, at)}${character}${line.slice(at + 1)}`;
-      assertThrows(() => parseInvitation(text), InvitationError, "a typing error");
+      assertThrows(() => parseInvitation(text), InvitationError, "is mistyped");
     }),
     { seed: 1, numRuns: 200 },
   );
-  assertThrows(() => parseInvitation(line.replace("113", "114")), InvitationError, "typing error");
+  assertThrows(() => parseInvitation(line.replace("113", "114")), InvitationError, "is mistyped");
 });
 
 for (
   const [text, reason] of [
-    ["", "is an address, a slash and 36 characters"],
-    ["203.0.113.7", "is an address, a slash"],
-    ["203.0.113.7/a/b", "is an address, a slash"],
+    ["", "has an address, a slash and 36 characters"],
+    ["203.0.113.7", "has an address, a slash"],
+    ["203.0.113.7/a/b", "has an address, a slash"],
     [`/${"a".repeat(36)}`, 'has no valid address: ""'],
     [`a b/${"a".repeat(36)}`, "has no valid address"],
     [line.slice(0, -1), "this one has 35"],
@@ -81,7 +81,7 @@ for (
 Deno.test("an invitation is accepted until it ends; then the error has its end and the current time", () => {
   assertEquals(invitationFault(end, end * 1000 - 1), undefined);
   const fault = invitationFault(end, end * 1000 + 3_600_000) ?? "";
-  assertStringIncludes(fault, "ended at 2027-01-15 08:00");
+  assertStringIncludes(fault, "expired at 2027-01-15 08:00");
   assertStringIncludes(fault, "clock shows 2027-01-15 09:00 UTC");
   assertStringIncludes(fault, "ring invite");
 });

@@ -175,7 +175,7 @@ const rejected: readonly Case[] = [
   {
     what: "of another authority",
     make: async (own, other) => [await other.credentials("a"), new Credentials({ authority: own.certificate })],
-    text: "is not of the authority that --tls-ca names",
+    text: "is not from the authority that --tls-ca names",
   },
   {
     what: "of an authority, if it has none itself",
@@ -270,7 +270,7 @@ Deno.test({
     const far = await tcp.accept();
     await far.read(new Uint8Array(1000));
     await far.write(new TextEncoder().encode("\0\0\0\x02{}"));
-    await assertRejects(() => plain, HandshakeError, "does not speak TLS");
+    await assertRejects(() => plain, HandshakeError, "does not use TLS");
     far.close();
 
     const abort = new AbortController();

@@ -176,7 +176,7 @@ testWithNet("errors say what is wrong", () =>
         await errorOf({}, { accessKey: "someone", secretKey }),
       ],
       [
-        'noBucket: There is no bucket "absent" at HOST: make it, or correct the name',
+        'noBucket: There is no bucket "absent" at HOST: create it, or correct the name',
         'refused: The secret key does not belong to the access key "ring" of the store at HOST',
         'refused: The store at HOST has no access key "someone"',
       ],

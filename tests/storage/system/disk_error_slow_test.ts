@@ -72,7 +72,7 @@ Deno.test("openError() explains why a store cannot be opened", () => {
   for (const [name, reason] of reasons) {
     const error = openError("data", unnamed(name));
     assert(error instanceof Error && error.name === "StoreOpenError");
-    assert(error.message.startsWith(`Cannot open the store in "data": ${reason}`), error.message);
+    assert(error.message.startsWith(`Cannot open the data folder "data": ${reason}`), error.message);
   }
 });
 
