@@ -20,7 +20,7 @@ export function writeFor(client: Requester, answer: () => Reply | Promise<Reply>
     const text = encodeURIComponent(
       linkNews.filter((sentence, at) => sentence !== linkNews[at - 1]).join(". ").toWellFormed(),
     );
-    const brief = encodeURIComponent('Links have moved or ended: Share in "All files" lists them');
+    const brief = encodeURIComponent('Share links have moved or stopped working: Share in "All files" lists them');
     return withFields(reply, { "Ring-Links": text.length > fieldLengthMax ? brief : text });
   });
 }

@@ -113,10 +113,10 @@ export async function pageReply(
   change?: (text: string) => string,
 ): Promise<Reply> {
   if (method !== "GET" && method !== "HEAD") {
-    const detail = `${method} is not allowed: the page can only be read`;
+    const detail = `${method} is not allowed: the web UI's files can only be read`;
     return { status: 405, detail, headers: { "Allow": "GET, HEAD" } };
   }
-  if (isPlainBuild) return { status: 501, detail: fullBuildText("the page") };
+  if (isPlainBuild) return { status: 501, detail: fullBuildText("the web UI") };
   const file = await (assets.get(path) ?? home)();
   const { contentType, body, etag: plainEtag, gzip } = change === undefined
     ? file

@@ -143,6 +143,16 @@ testAtSmallServer("a due file is no stored copy, even if its body is on the disk
   assertEquals((await s3Client(port, { secretKey: owner.secret?.reveal() ?? "" })("/docs?list-type=2")).status, 503);
 });
 
+testAsOwner("a 503 that lasts until a server returns does not ask for a retry within a second", async (owner) => {
+  await leaveAlone(owner);
+  const answers = [
+    await atPage(owner, `GET /${lacking}`),
+    await atPage(owner, "PROPFIND /Pictures/trip/", { headers: { Depth: "1" } }),
+    await s3Of(owner)("/Pictures?list-type=2"),
+  ];
+  for (const answer of answers) assertEquals([answer.status, answer.header("retry-after")], [503, "30"]);
+});
+
 testAsOwner("a name with an open outcome closes its folder, and no other", async (owner) => {
   await fill(owner, { "docs/a/b.txt": "b", "docs/c.txt": "c" });
   using _ = replaceMethod(OwnState.prototype, "lackingIn", () =>

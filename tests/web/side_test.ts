@@ -72,7 +72,7 @@ testWithNet("the port of the files links to the page of the ring, and to the log
     const ring = `http://${name}:${site.ringPort}/_ring/`;
     const page = await site.ask({ target: "/_ring/", headers });
     assertEquals(page.status, 404);
-    assertStringIncludes(page.text, `The page of the ring is at ${ring}<`);
+    assertStringIncludes(page.text, `The web UI is at ${ring}<`);
     for (const target of ["/a.html", "/"]) {
       const refused = await site.ask({ target, headers });
       assertEquals(refused.status, 401);

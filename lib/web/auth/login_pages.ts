@@ -14,13 +14,13 @@ const contentSecurityPolicy = [
 export const visitorPage: Content = page(
   "Nothing here yet",
   `<h1>Nothing here yet</h1>
-<p>This site has no start page. Is it yours? <a href="_ring/login">Log in</a> to add one.</p>
+<p>This site has no index page. Is it yours? <a href="_ring/login">Log in</a> to add one.</p>
 `,
   { folder: "_ring/" },
 );
 
 /** The page for a link to shared files that does not work. `folder` is the reference to `/_ring/`. */
-export function endedPage(folder = "", title = "This link has ended"): Content {
+export function endedPage(folder = "", title = "This link has expired or was revoked"): Content {
   return page(
     title,
     `<h1>${title}</h1>
@@ -54,7 +54,7 @@ export function formPage(error = "", { stays = false } = {}): Content {
     "Log in to the ring",
     `<form method="post"${error && ' action="login"'}>
 <h1>Log in to the ring</h1>
-<p>Type <code>ring login</code> where you use the ring, and open the link that it prints.</p>
+<p>Run <code>ring login</code> on a computer that has joined the ring, and open the link that it prints.</p>
 <p>Has somebody sent you a link? Open it again: you need nothing else.</p>
 <p><label for="secret">Or enter the password of a key, or the ring's secret</label></p>
 <p><input type="text" autocomplete="username" value="ring" hidden>

@@ -279,7 +279,7 @@ export class Logins {
     const { answer } = await this.#backend.request({ type: "DELETE", item: internalNames.logins + id });
     // Another client may have ended it already.
     if (answer.status < 300 || answer.status === 404) return undefined;
-    return { status: answer.status, detail: answer.error ?? "The login could not be ended" };
+    return { status: answer.status, detail: answer.error ?? "The login could not be revoked; try again" };
   }
 
   /** The logins that still work, the oldest first; `undefined` if no server with all files answers. */
@@ -295,7 +295,7 @@ export class Logins {
     const hasEnded = () => tokens.some((token) => this.#hasEnded(token));
     if (hasEnded()) {
       releaseReply(reply);
-      return { status: 401, detail: "This login has ended" };
+      return { status: 401, detail: "This login has expired or was revoked: log in again" };
     }
     if ("detail" in reply || typeof reply.body !== "function" || tokens.length === 0) return reply;
     const [write, { activity }] = [reply.body, this.#backend.server];
@@ -326,7 +326,7 @@ export class Logins {
       let internalFiles: number | undefined;
       for await (const chunk of source) {
         if (activity.internalFiles !== internalFiles && hasEnded()) {
-          throw new StatusError(401, "This login or key has ended");
+          throw new StatusError(401, "This login or key has expired or was revoked");
         }
         internalFiles = activity.internalFiles;
         yield chunk;

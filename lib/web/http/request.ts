@@ -45,7 +45,7 @@ export interface WebRequest {
  */
 export function headProblem(request: IncomingMessage): Problem | undefined {
   const { rawHeaders, headers, httpVersionMajor } = request;
-  if (httpVersionMajor !== 1) return refuse(505, "This server speaks HTTP/1.1");
+  if (httpVersionMajor !== 1) return refuse(505, "This server requires HTTP/1.1");
   if (rawHeaders.length > 2 * headerFieldsMax) {
     // `node:http` drops the fields beyond the limit. They could be the conditions of a write.
     return refuse(431, tooManyFields);

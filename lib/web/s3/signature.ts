@@ -160,7 +160,7 @@ function readLink(query: ReadonlyMap<string, string>): SignatureV4 {
 function splitCredential(credential: readonly string[]): Pick<SignatureV4, "accessKey" | "scope"> {
   const scope = credential.slice(-4);
   if (scope[2] !== "s3") {
-    const message = `This server speaks S3, and not the protocol of the service "${scope[2]}"`;
+    const message = `This server supports only S3, not the service "${scope[2]}"`;
     throw new S3Error("NotImplemented", message);
   }
   return { accessKey: credential.slice(0, -4).join("/"), scope };

@@ -179,7 +179,10 @@ export function spaced(work: Promise<string>, requestId: string): AsyncGenerator
   return afterSpaces(work.catch((error: unknown) => {
     const known = knownError(error);
     if (known === undefined) log.error(() => `Cannot complete an upload: ${String(error)}`);
-    return describeError(known ?? new S3Error("InternalError", "This server has failed"), requestId);
+    return describeError(
+      known ?? new S3Error("InternalError", "This server has met an internal error; its log has the details"),
+      requestId,
+    );
   }));
 }
 

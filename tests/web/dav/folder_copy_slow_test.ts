@@ -93,7 +93,7 @@ testWithNet("a folder in which others keep changing files stays as it is", async
     const headers = { Destination: "/b/" };
     const { status, text } = await site.ask({ method, target: "/a/", headers });
     assertEquals(status, 503);
-    assertStringIncludes(text, "Others keep changing files in this folder; try again");
+    assertStringIncludes(text, "Other clients keep changing files in this folder; try again");
     assertEquals([(await site.ask("/a/1")).text, (await site.ask("/a/2")).text], [`${count}`, "2"]);
     assertEquals((await site.ask("/b/2")).status, 404);
   }

@@ -222,7 +222,7 @@ testWithNet("a browser that opens a folder without a page learns where its files
   await using site = await openSite({}, files);
   const answer = await site.ask({ target: "/photos/", headers });
   assertEquals(answer.status, 404);
-  assertStringIncludes(answer.text, "the page /_ring/ shows its files");
+  assertStringIncludes(answer.text, "the web UI at /_ring/ shows its files");
   assertStringIncludes((await site.ask({ target: "/none/", headers })).text, "page does not exist");
   const domains = [{ name: "ring.test", folder: "" }];
   await using open = await openSite({ domains, secret: new Secret(Secret.generate()) }, files);
