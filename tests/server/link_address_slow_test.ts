@@ -49,7 +49,7 @@ testWithNet("an address that opens nothing gets one sentence, and nothing about 
   for (const path of [...wrong, link.replace(".", ".MS5qcGc.")]) {
     const { status, text, headers } = await home.send(`GET ${path}`, browser);
     assertEquals([path, status, headers.get("referrer-policy")], [path, 401, "no-referrer"]);
-    assertStringIncludes(text, path === wrong[0] || path === wrong[2] ? "is damaged" : "has ended");
+    assertStringIncludes(text, path === wrong[0] || path === wrong[2] ? "is incomplete or mistyped" : "has expired");
     assertStringIncludes(text, "Ask the person who has sent it");
     assertEquals(text.match(/server|secret|Trip/), null);
   }

@@ -23,7 +23,7 @@ testWithNet("every kind of link follows its folder, and an undo and its undo tak
     for (const folder of ["b", "twin"]) await home.do(`PUT ${top}/${folder}/1`, { body: "same" });
     const guest = await home.share(`${query}&private`);
     let { id, news } = await home.do(move);
-    assertEquals([await home.placeOf(guest), news], [to, `The link to "${from}" now opens "${to}"`]);
+    assertEquals([await home.placeOf(guest), news], [to, `The share link to "${from}" now opens "${to}"`]);
     for (const place of [from, to, from]) {
       ({ id } = await home.do(`POST _ring/undo?id=${id}`));
       assertEquals([move, await home.placeOf(guest)], [move, place]);
@@ -50,7 +50,7 @@ testWithNet("a link that has moved opens nothing at its old name, and nothing th
     assertEquals(typeof note?.ended, "string");
   });
   const { news } = await home.do(`POST _ring/undo?id=${deleted.id}`);
-  assertEquals([await home.placeOf(guest), news], [undefined, 'The link to "b/" has ended']);
+  assertEquals([await home.placeOf(guest), news], [undefined, 'The share link to "b/" no longer works']);
 });
 
 testWithNet("a link ends, and the answer says why, if its folder gets a name that is used or public", async () => {
@@ -62,7 +62,7 @@ testWithNet("a link ends, and the answer says why, if its folder gets a name tha
     const guest = await home.share(`folder=${from}&kind=read${from === "public/" ? "" : "&private"}`);
     const { news } = await home.do(`MOVE ${from} ${to}`);
     assertEquals([to, await home.placeOf(guest)], [to, undefined]);
-    assertStringIncludes(news, `The link to "${from}" has ended: links follow only a whole folder`);
+    assertStringIncludes(news, `The share link to "${from}" no longer works: a link follows a move only if its whole`);
   }
 });
 

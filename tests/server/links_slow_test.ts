@@ -90,9 +90,9 @@ testWithNet("a link that an undo has brought back ends again with the undo of th
   for (const [folder, removal] of [["a/", "DELETE a/"], ["b/", "MOVE b/ used/"]] as const) {
     const guest = await home.share(`folder=${folder}&kind=read&private`);
     let { id } = await home.do(removal);
-    for (const result of ["works again", "has ended", "works again", "has ended"]) {
+    for (const result of ["works again", "no longer works", "works again", "no longer works"]) {
       const undone = await home.do(`POST _ring/undo?id=${id}`);
-      assertStringIncludes(undone.news, `The link to "${folder}" ${result}`);
+      assertStringIncludes(undone.news, `The share link to "${folder}" ${result}`);
       id = undone.id;
     }
     await home.do(`PUT ${folder}tax`);
@@ -104,7 +104,7 @@ testWithNet("a link ends when its folder is overwritten, even if no name goes", 
   await using home = await Home.start(["album/1", "taxes/1", "taxes/2"]);
   const guest = await home.share("folder=album/&kind=read&private");
   const replaced = await home.do("MOVE taxes/ album/");
-  assertStringIncludes(replaced.news, 'The link to "album/" has ended');
+  assertStringIncludes(replaced.news, 'The share link to "album/" no longer works');
   assertEquals((await home.send("GET album/2", guest)).status, 401);
   await home.do(`POST _ring/undo?id=${replaced.id}`);
   assertEquals((await home.send("GET album/1", guest)).status, 200);

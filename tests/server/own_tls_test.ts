@@ -252,7 +252,7 @@ Deno.test({
     assertEquals([redeemed.secret.reveal(), redeemed.localHost], [secret.reveal(), ip]);
     assertEquals((await statusOf(address, redeemed.secret)).members.length, 1);
     const old = invite(secret, -60_000);
-    await assertRejects(() => redeem(old, { signal }), Error, "This invitation ended at");
+    await assertRejects(() => redeem(old, { signal }), Error, "This invitation expired at");
     const foreign = invite(new Secret(Secret.generate()), 60_000);
     await assertRejects(() => redeem(foreign, { signal }), Error, "has another secret");
     // The key of an invitation cannot be used for anything else.

@@ -95,7 +95,7 @@ const strangers: readonly Stranger[] = [
   {
     what: "that speaks no TLS",
     make: () => Promise.resolve(undefined),
-    text: "This ring speaks TLS: name its authority with --tls-ca",
+    text: "This ring requires TLS: name its authority with --tls-ca",
   },
   {
     what: "that shows no certificate",
@@ -123,7 +123,7 @@ const strangers: readonly Stranger[] = [
   {
     what: "that trusts another authority",
     make: (_own, other) => other.credentials("b"),
-    text: "certificate is not of the authority that --tls-ca names",
+    text: "certificate is not from the authority that --tls-ca names",
   },
 ];
 for (const { what, make, text } of strangers) {
@@ -176,7 +176,7 @@ Deno.test("a client that speaks TLS to a server that does not is told so", needs
   const credentials = await own.credentials("a");
   const server = await servers.start({});
   const error = await assertRejects(() => statusOf(server, { credentials }), RingError);
-  assertStringIncludes(error.message, "does not speak TLS: start it with --tls-cert");
+  assertStringIncludes(error.message, "does not use TLS: start it with --tls-cert");
   assertEquals((await statusOf(server, {})).members.length, 1);
 });
 
@@ -200,7 +200,7 @@ Deno.test(
     assert(message !== undefined);
     peers.send(address, message);
     await eventually(() => told.length > 0);
-    assertEquals(told, ["The server's certificate is not of the authority that --tls-ca names"]);
+    assertEquals(told, ["The server's certificate is not from the authority that --tls-ca names"]);
     peers.close();
   },
 );
@@ -215,7 +215,7 @@ Deno.test("renewed credentials are those of new connections, and old ones go on"
   const next = await other.credentials("b");
   server.renew(next);
   assertEquals((await old.status()).members.length, 1);
-  await assertRejects(() => statusOf(server, { credentials }), RingError, "not of the authority");
+  await assertRejects(() => statusOf(server, { credentials }), RingError, "not from the authority");
   assertEquals((await statusOf(server, { credentials: next })).members.length, 1);
   using client = Deno.createHttpClient({ caCerts: [other.certificate] });
   const response = await fetch(`${server.web}_ring/health`, { client });
@@ -241,7 +241,7 @@ Deno.test("a server does not start with a certificate for another host", needsOp
   await assertRejects(
     () => startServer({ ip, port: 0, credentials }),
     ServerError,
-    "it is for DNS:elsewhere.example, and others connect to 127.0.0.1; make one that is for it",
+    "it is for DNS:elsewhere.example, and others connect to 127.0.0.1; create a certificate for 127.0.0.1",
   );
 });
 

@@ -81,7 +81,7 @@ Deno.test("a dropped version is a line in the status, and a dropped deleted file
   }
   const status = statusLines(await client.status()).join("\n");
   assertMatch(status, /^dropped {2}2 older versions \(80 kB\) early to free disk space, the last on \d/m);
-  await eventually(() => lines.some((line) => /Dropped \d older versions? of files early/.test(line)), {
+  await eventually(() => lines.some((line) => /Evicted \d older versions? of files early/.test(line)), {
     what: "a line in the log",
   });
   assertEquals(await droppedAt(ring, 0), undefined);
@@ -89,7 +89,7 @@ Deno.test("a dropped version is a line in the status, and a dropped deleted file
   await client.put("b", { size: 90_000, body: bytesOf(90_000) });
   assertEquals(await droppedAt(ring, 0), ["a"]);
   const countOf = (index: number) =>
-    webhook.texts.join("\n").split(`${ring.server(index).address} has dropped 1 deleted file`).length - 1;
+    webhook.texts.join("\n").split(`${ring.server(index).address} has evicted 1 deleted file`).length - 1;
   await eventually(() => countOf(0) > 0 && countOf(1) > 0, { what: "a message about each server" });
   assertEquals([countOf(0), countOf(1)], [1, 1]);
   assert(!webhook.texts.join().includes("older versions"));

@@ -16,7 +16,7 @@ export async function closeLostPlace(backend: Files, name: string): Promise<void
   const { answer } = await backend.request({ ...put, replaces: "", more: withFacts(undefined, { acl: "private" }) });
   log.warn(() =>
     answer.status < 300
-      ? `The permission of ${place} was damaged, so it is private now. If it was public, type: ring public ${place}`
-      : `The permission of ${place} is damaged, and cannot be stored: ${answer.error}. Type: ring private ${place}`
+      ? `The permission of ${place} was damaged, so it is private now. If it was public, run: ring public ${place}`
+      : `The permission of ${place} is damaged, and cannot be stored: ${answer.error}. Run: ring private ${place}`
   );
 }

@@ -29,8 +29,8 @@ export function findFlagObstacle(
   if (site === flag) return undefined;
   if (site !== undefined) return `The site of this ring is ${site}, and not ${flag}: correct --site, or leave it out`;
   if (files + mounts.length === 0) return undefined;
-  return `--site is for new rings, and this one has files. Start without it, and type \`ring site ${flag}\`, ` +
-    "which lists what would change";
+  return `--site is for new rings, and this one has files. Start without it, and run \`ring site ${flag}\`, which ` +
+    "lists what would change";
 }
 
 /** Why these lines of the privacy are refused in a ring that has a site folder, or gets one by them. */
@@ -41,10 +41,10 @@ export function findSiteRefusal(before: Privacy, lines: readonly ListedFile[]): 
   for (const { name, sha256 } of lines) {
     const [named, published] = [siteFolderOf(name), publishedPlaceOf(name)];
     if (named !== undefined && before.site !== undefined && named !== before.site) {
-      return refuse(`The site of this ring is ${before.site} already: \`ring site --off\` ends that`);
+      return refuse(`The site of this ring is ${before.site} already: to change that, first run \`ring site --off\``);
     }
     if (named !== undefined && !isTopFolder(named)) {
-      return refuse(`${quoteText(named)} is not a folder at the top of the ring`);
+      return refuse(`${quoteText(named)} is not a top-level folder of the ring`);
     }
     if (name === privateRingName && sha256 === undefined) {
       return refuse(`That would show all files to everybody. Visitors read the site's folder, ${site}`);

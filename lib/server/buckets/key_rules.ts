@@ -19,5 +19,5 @@ export async function findFolderConflict(bucket: Bucket, key: string): Promise<s
   ]);
   if (objects.length > 0) return "There is a folder of this name";
   const file = above.find((object) => object !== undefined)?.key;
-  return file && `${quoteText(file)} is a file, and no file can be below it`;
+  return file && `${quoteText(file)} is a file, so it cannot be used as a folder`;
 }

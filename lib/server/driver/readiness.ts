@@ -9,7 +9,7 @@ export const readyLookMs = 20;
 export const incomplete = {
   type: "ERROR",
   status: 503,
-  error: "No server that holds every file can be reached; ask another, or try again",
+  error: "This server may lack files, and cannot reach one that has them all; use another server, or try again",
 } as const;
 
 /** Waits for a while until this server is ready. Returns whether it is. */

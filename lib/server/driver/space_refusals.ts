@@ -1,4 +1,7 @@
-/** The answers to a write that has no space. None advises a purge: the write may be part of a restore. */
+/**
+ * The answers to a write that has no space. None advises a purge: the write may be part of a restore. All say "no room
+ * left", which older clients look for.
+ */
 import type { Refusal } from "../../files/backend.ts";
 import { formatSize } from "../../status/units.ts";
 import { FileTooLargeError, type Lack, type NewBody, StoreFullError } from "../../storage/store.ts";
@@ -11,7 +14,7 @@ type StoreReader = Pick<Driver, "read">;
 export function refusalForLack(lack: Lack, driver: StoreReader): Refusal {
   const protects = lack === "protection" || driver.read((store) => store.protection.bytes > 0);
   const error = lack === "quota"
-    ? "This server has no room left: it has reached its limit (--max-bytes, --max-files)"
+    ? "This server has no room left within its quota: delete files, or raise --max-bytes or --max-files"
     : (protects ? describeProtection(driver) : undefined) ?? describeFullDisk(driver);
   return { status: 507, error };
 }
@@ -26,21 +29,22 @@ export function refuseSmallFiles(files: Pick<NewBody, "size" | "following">, dri
 export function describeProtection(driver: StoreReader): string | undefined {
   if (!driver.read((store) => store.protection.ms > 0)) return undefined;
   const ways = driver.read((store) => store.protection.hasQuota) ? "--max-bytes, or a larger disk" : "a larger disk";
-  return "This server has no room left beside the deleted and overwritten files that it protects (--keep-at-least). " +
-    "If they were lost by mistake, see `ring log`, and use `ring undo`. Otherwise give it more room " +
-    `(${ways}), wait until that time is over, or shorten it`;
+  return "This server has no room left, because --keep-at-least protects deleted and overwritten files. If they " +
+    "were changed by mistake, see `ring log`, and run `ring undo`. Otherwise give it more disk space " +
+    `(${ways}), wait until the protection ends, or shorten it`;
 }
 
 function describeFullDisk(driver: StoreReader): string {
   const bytes = driver.read((store) => store.deletedBytes);
-  const deleted = `; deleted files take ${formatSize(bytes)}, and make room only for an upload of known size that fits`;
-  return `There is no room left on this server's disk${bytes > 0 ? `${deleted} then` : ""}`;
+  const deleted = `. Deleted files take ${formatSize(bytes)}, but are evicted only for an upload of known size that ` +
+    "then fits";
+  return `There is no room left on this server's disk: free some disk space${bytes > 0 ? deleted : ""}`;
 }
 
 /** The answer if the store cannot take a body now, but works; `undefined` for other errors. */
 export function storeRefusal(error: unknown, driver: StoreReader): Refusal | undefined {
   if (error instanceof FileTooLargeError) {
-    return { status: 507, error: "The file is larger than any that this server's disk can hold" };
+    return { status: 507, error: "The file is too large for the file system of this server's disk" };
   }
   if (error instanceof StoreFullError) return refusalForLack("disk", driver);
   if (!isTooManyOpenFiles(error)) return undefined;

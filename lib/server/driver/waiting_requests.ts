@@ -130,7 +130,7 @@ export class WaitingRequests {
     if (isDue) this.#driver.known.notePassOn(item, { isSent: body !== undefined });
     if (isDue && body?.bytes) this.#driver.dueBodies.keep(record, body.bytes);
     if (body !== undefined) return { answer, body, more: record.more };
-    const error = `No server that has ${JSON.stringify(item)} can be reached; try again`;
+    const error = `No server that has ${JSON.stringify(item)} can be reached; try again later`;
     return { answer: { type, item, status: 503, error } };
   }
 
@@ -141,11 +141,15 @@ export class WaitingRequests {
     if (answered !== undefined) return this.#resolve(request, answered);
     const waiting = this.#requests.get(request);
     if (waiting?.ask.type === "GET" && waiting.ask.bodyLost === undefined) {
-      log.warn(`The body of ${JSON.stringify(item)} is missing on this server, so it asks the others`);
+      log.warn(
+        `The content of ${JSON.stringify(item)} is missing on this server's disk; fetching it from another ` +
+          "server",
+      );
       this.#requests.delete(request);
       return this.#request({ ...waiting, ask: { type: "GET", item, bodyLost: true } });
     }
-    const error = `The body of ${JSON.stringify(item)} is missing on this server; try again`;
+    const error = `The content of ${JSON.stringify(item)} is missing on this server, and no other server has sent ` +
+      "it; try again later";
     this.#resolve(request, { answer: { type: "GET", item, status: 503, error } });
   }
 

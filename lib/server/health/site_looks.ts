@@ -56,7 +56,7 @@ interface LastLook {
 
 /** The looks of one server. */
 export class SiteLooks implements Job {
-  readonly purpose = "look at the site ports of the other servers";
+  readonly purpose = "probe the site ports of the other servers";
   /** Counts the changes that may begin or end a problem. */
   version = 0;
   readonly #options: SiteLooksOptions;

@@ -17,16 +17,16 @@ export function findGone(members: readonly ListedMember[], text: string): Member
   const [member, second] = gone;
   if (second !== undefined) {
     const quoted = JSON.stringify(text);
-    const error = `${gone.length} members match ${quoted}; give the id of one`;
+    const error = `${gone.length} servers match ${quoted}; give the ID of one, from \`ring status\``;
     return { type, status: 409, error };
   }
   if (member !== undefined) return { type, status: 200, id: member.id, address: member.address };
   const [live] = meant;
   if (live === undefined) {
-    return { type, status: 404, error: "No member has this address, name or id" };
+    return { type, status: 404, error: "No server has this address, name or ID: `ring status` lists the servers" };
   }
   const { id, address, status } = live;
-  return { type, status: 409, id, address, error: `${address} is ${status}; stop it first` };
+  return { type, status: 409, id, address, error: `${localAddressOf(address)} is ${status}; stop it first` };
 }
 
 /** Whether a text is the address of a member, its name, or the beginning of its id. */

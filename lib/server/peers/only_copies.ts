@@ -79,8 +79,8 @@ export class OnlyCopies {
     if (performance.now() - movedAt >= stallMsMax[isFull ? "full" : "fetching"]) {
       this.#wait = undefined;
       const reason = isFull ? "is full. Free disk space there, or add a server" : "makes no progress. See ring status";
-      const error = `It has the only copy of about ${countText(files, "file")}, and ${server} ${reason}. ` +
-        "To leave all the same, use ring leave --yes, and keep the data folder";
+      const error = `It has the only copy of about ${countText(files, "file")}, and ${server} ${reason}. To leave ` +
+        "anyway, run ring leave --yes, and keep the data folder";
       return { type: "ERROR", status: 409, error };
     }
     // The server does not leave at the end of this pause: the user may have cancelled the command.

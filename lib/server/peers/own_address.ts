@@ -43,7 +43,7 @@ export function decideHidden(
     if (secret !== undefined) return true;
     throw new ServerError(
       "usage",
-      "A server that only connects out needs a secret: join with an invitation, or add --secret-file",
+      "A hidden server needs a secret: join with an invitation, or add --secret-file",
     );
   }
   const isOpen = options.isHidden === undefined && advertise === undefined && secret !== undefined;
@@ -68,7 +68,7 @@ export function keepHiddenChoice(
     else if (isNoted && !isChosen) Deno.removeSync(path);
     return isChosen;
   } catch (error) {
-    log.warn(`Cannot note in ${path} whether this server has --hidden: ${String(error)}`);
+    log.warn(`Cannot record in ${path} whether this server has --hidden: ${String(error)}`);
     return isTold;
   }
 }
@@ -125,8 +125,8 @@ export function assertReachable(address: Address, store: Store): void {
   if (findLocalAddress([address, ...othersIn(store)], former) === undefined) return;
   throw new ServerError(
     "address",
-    `Only this machine can reach ${address}, and the ring has servers on other machines. ` +
-      `Start this server with --ip, as when its address was ${localAddressOf(former)}`,
+    `Only this machine can reach ${localAddressOf(address)}, and the ring has servers on other machines. Start this ` +
+      `server with --ip, as when its address was ${localAddressOf(former)}`,
   );
 }
 
@@ -136,8 +136,8 @@ export function assertCertified(address: Address, credentials: Credentials | und
   if (credentials === undefined || credentials.isFor(host)) return;
   throw new ServerError(
     "tls",
-    `Cannot use the certificate: it is for ${credentials.hosts}, and others connect to ${host}; ` +
-      "make one that is for it, or name the host that this one is for with --advertise",
+    `Cannot use the certificate: it is for ${credentials.hosts}, and others connect to ${host}; create a ` +
+      `certificate for ${host}, or give --advertise a host name of this certificate`,
   );
 }
 

@@ -14,7 +14,7 @@ import metadata from "../../../deno.json" with { type: "json" };
 import type { ListedMember } from "../../protocol/requests.ts";
 import { parseFields } from "../../protocol/wire/frame.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
-import { isHidden } from "../../ring/address.ts";
+import { isHidden, localAddressOf } from "../../ring/address.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import { logger } from "../../runtime/log.ts";
 import { ifFound, replaceFile } from "../../storage/system/data_directory.ts";
@@ -106,7 +106,9 @@ export class ServerNames implements Job {
     const failures: string[] = [];
     for (const member of members) {
       if (signal.aborted || !this.#needsAnswer(member)) continue;
-      await this.#ask(member).catch((error) => failures.push(`${member.address} does not answer: ${String(error)}`));
+      await this.#ask(member).catch((error) =>
+        failures.push(`${localAddressOf(member.address)} does not answer: ${String(error)}`)
+      );
     }
     this.#save();
     if (failures.length > 0) throw new Error(failures.join("; "));

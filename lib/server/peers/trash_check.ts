@@ -1,6 +1,7 @@
 /** Checks the other servers before the trash is emptied (`lib/files/trash/empty_trash.ts`). */
 import type { ErrorAnswer, ListedMember, StatusAnswer } from "../../protocol/requests.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { logger } from "../../runtime/log.ts";
 import type { Dialler } from "./dialler.ts";
@@ -25,10 +26,11 @@ async function findObstacle(member: ListedMember, dialler: Dialler): Promise<str
   try {
     const answer = isLive(member) ? await dialler.ask(address, { type: "STATUS" }, { stallMs }) : undefined;
     if (answer?.type === "STATUS") {
-      return answer.bin ? undefined : `${describeAbsence("bin", address)}: update it first`;
+      return answer.bin ? undefined : `${describeAbsence("bin", address)}: upgrade it first`;
     }
   } catch (error) {
     log.debug(() => `cannot ask ${address} for its status: ${String(error)}`);
   }
-  return `The server ${address} is away: start it, or use \`ring forget ${address}\` if it is gone for good`;
+  return `The server ${localAddressOf(address)} is down: start it, or run \`ring forget ${member.id.slice(0, 8)}\` ` +
+    "if it is gone for good";
 }

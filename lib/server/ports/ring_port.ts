@@ -10,7 +10,7 @@ import { FrameConnection } from "../../protocol/wire/connection.ts";
 import type { Ticket } from "../../protocol/wire/line_messages.ts";
 import { encodeAnswer } from "../../protocol/wire/messages.ts";
 import { Route, stallMs } from "../../protocol/wire/stall.ts";
-import { formatAddress, parseAddress, portDefault } from "../../ring/address.ts";
+import { formatAddress, localAddressOf, parseAddress, portDefault } from "../../ring/address.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
@@ -221,7 +221,10 @@ export function listen(
     }
   }
   const last = portDefault + portsTriedMax - 1;
-  throw new ServerError("address", `Cannot listen on ${ip}: ports ${portDefault}–${last} are taken`);
+  throw new ServerError(
+    "address",
+    `Cannot listen on ${ip}: ports ${portDefault}–${last} are taken; choose another with --port`,
+  );
 }
 
 function listenAt({ ip, port }: { ip: string; port: number }): Deno.TcpListener {
@@ -268,7 +271,8 @@ export class RefusedHostLog {
   #notLogged = 0;
 
   /** Logs that a host was refused, and why; or only counts it. */
-  reportRefused(remote: string, text: string, now = performance.now()): void {
+  reportRefused(address: string, text: string, now = performance.now()): void {
+    const remote = localAddressOf(address);
     const host = parseAddress(remote)?.host ?? remote;
     this.#forget(now);
     const noted = this.#hosts.get(host);

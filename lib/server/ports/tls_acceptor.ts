@@ -54,7 +54,7 @@ export class TlsAcceptor implements ByteStream {
     const { credentials, isOptional, offerHttp, offerTicket } = this.#options;
     if (beginsHttp(begun) && offerHttp?.(begun)) {
       this.#close = () => {};
-      throw new ConnectionError("the connection is for the ring's page");
+      throw new ConnectionError("the connection is for the web UI");
     }
     if (beginsTicket(begun)) {
       const { ticket, rest } = await readTicketFrom(this.#stream, begun);

@@ -42,7 +42,7 @@ export class DamageLog {
     if (this.#lostNames.has(name) || this.#lostNames.size >= lostNamesMax) return;
     this.#lostNames.add(name);
     const command = hasRecord ? "/ --lost --from BACKUP" : "NAME --from BACKUP";
-    log.warn(`${text}, and no other server has it. To bring it back: ring restore ${command}`);
+    log.warn(`${text}, and no other server has it. To restore it: ring restore ${command}`);
     if (this.#lostNames.size === lostNamesMax) {
       log.warn("Further lost files are not logged: `ring verify` counts them");
     }

@@ -21,7 +21,7 @@ export function droppedEarlyIn({ removals }: Pick<Store, "removals">): DroppedEa
 
 /** Logs the versions that one store drops for space. */
 export class DroppedLog implements Job {
-  readonly purpose = "log the dropped versions";
+  readonly purpose = "log the evicted versions";
   readonly pauseMs = logPauseMs;
   readonly #store: Pick<Store, "removals">;
   #logged = { versions: 0, bytes: 0 };
@@ -41,8 +41,8 @@ export class DroppedLog implements Job {
     if (versions === 0) return;
     this.#logged = count;
     log.warn(
-      `Dropped ${versionsText(versions)} of files early ` +
-        `(${formatSize(bytes)}) to make room: give this server more room to keep them`,
+      `Evicted ${versionsText(versions)} of files early (${formatSize(bytes)}) to free disk space. To keep them, ` +
+        "give this server a larger disk or a higher --max-bytes",
     );
   }
 }

@@ -12,7 +12,7 @@ export const connectionsMin = 16;
 
 /** The warning for a lower limit. `connections` describes the open ones. */
 export function shortageWarning(connections: string, limit: number): string {
-  return `Too many open files with ${connections}: at most ${limit} for ten minutes. To allow more, ` +
+  return `Too many open files with ${connections}: accepting at most ${limit} for ten minutes. To allow more, ` +
     "run `ulimit -n 65536` before you start the server, or set LimitNOFILE=65536 in its systemd unit";
 }
 

@@ -83,13 +83,13 @@ Deno.test({
     const client = clients.adopt(await connect(ring, password), (client) => client.close());
     await putText(client, "site/a", "a");
     await addKey(owner, "ci", { write: ["site/"] });
-    await assertRejects(() => putText(client, "site/a", "b"), RingError, "the key ci was removed");
+    await assertRejects(() => putText(client, "site/a", "b"), RingError, "the key ci was revoked");
     const unknown = clientSecretIn(password.reveal().replace("key.ci.", "key.co."));
     for (const used of [password, unknown]) {
       await assertRejects(
         () => connect(ring, used),
         RingError,
-        `does not accept the key ${used.user}: the password is wrong, the key was removed`,
+        `does not accept the key ${used.user}: the password is wrong, the key was revoked`,
       );
     }
     await owner.delete(keyFileOf("ci"));

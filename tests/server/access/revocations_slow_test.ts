@@ -81,7 +81,10 @@ testAsOwner("a deploy that only removes a page does not speak of lost access", a
   owner.save({ "site/news.html": undefined });
   assertMatch((await owner.run("sync ~/site/")).output, /change: visitors may still get the removed files there/);
   owner.save({ "site/about.html": undefined, "site/_headers": "/Members/*\n  Basic-Auth: ada:changed\n" });
-  assertMatch((await owner.run("sync ~/site/")).output, /change: readers who have lost access may still get in there/);
+  assertMatch(
+    (await owner.run("sync ~/site/")).output,
+    /change: readers who have lost access may still get files there/,
+  );
 }, options);
 
 testAsOwner("a forgotten computer may still get in at the server that is off", async (owner) => {

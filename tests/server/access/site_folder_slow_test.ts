@@ -66,7 +66,7 @@ testAsOwner("whatever asks for privacy within the site is refused", async (owner
     await assertRejects(() => owner.set(line), Error, "private");
   }
   for (const line of ["public /", "public notes/b.txt", "public notes/inner/"]) {
-    await assertRejects(() => owner.set(line), Error, "only whole top folders");
+    await assertRejects(() => owner.set(line), Error, "only whole top-level folders");
   }
   const requests: readonly (readonly [string, Partial<HttpRequest>])[] = [
     ["PUT /www/c.txt", { body: "c", headers: { "x-amz-acl": "private" } }],

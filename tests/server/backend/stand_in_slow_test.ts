@@ -170,7 +170,7 @@ Deno.test("without a secret, the page of a full server can undo, but shows no ve
   const { full: { web }, id, before, sizes } = await startFull(stack);
   const reply = await fetch(`${web}_ring/at/${before}/old`);
   assertEquals(reply.status, 503);
-  assertStringIncludes(await reply.text(), "use the page of another server");
+  assertStringIncludes(await reply.text(), "use the web UI of another server");
   await (await fetch(`${web}_ring/undo?id=${id}`, { method: "POST" })).body?.cancel();
   assertEquals(await sizes(), restored);
 });

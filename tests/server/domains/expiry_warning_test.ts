@@ -17,11 +17,11 @@ function warningOf(life: number, left: number): string | undefined {
 
 Deno.test("there is a warning two weeks before a certificate expires, and after it", () => {
   assertEquals(warningOf(365, 15), undefined);
-  assertEquals(warningOf(365, 13), "The certificate of HTTPS expires on 2027-01-14");
-  assertEquals(warningOf(365, -1), "The certificate of HTTPS expired on 2026-12-31");
+  assertEquals(warningOf(365, 13), "The HTTPS certificate expires on 2027-01-14");
+  assertEquals(warningOf(365, -1), "The HTTPS certificate expired on 2026-12-31");
 });
 
 Deno.test("there is a warning for a short-lived certificate when it should have been renewed", () => {
   assertEquals(warningOf(6, 2), undefined);
-  assertEquals(warningOf(6, 1), "The certificate of HTTPS expires on 2027-01-02");
+  assertEquals(warningOf(6, 1), "The HTTPS certificate expires on 2027-01-02");
 });

@@ -308,7 +308,10 @@ Deno.test("Driver asks the ring only once for a missing body, and then answers 5
   store.openBody = () => (opened++, undefined);
   const { answer } = await driver.request({ type: "GET", item: "a" });
   assertEquals([answer.status, opened], [503, 2]);
-  assertEquals(answer.error, 'The body of "a" is missing on this server; try again');
+  assertEquals(
+    answer.error,
+    'The content of "a" is missing on this server, and no other server has sent it; try again later',
+  );
   assertEquals(driver.requestsUnderWay, 0);
 });
 

@@ -85,6 +85,7 @@ testAsOwner("a server that lacks a film leaves the load balancer only while anot
   await owner.ring.server().stop();
   await untilStatus(second, ["/_ring/serving", 200]);
   assertEquals(await statuses(second, "/", "/film.mp4", "/missing"), [200, 503, 404]);
+  assertEquals((await visit(second, "/film.mp4")).header("retry-after"), "30");
 }, options);
 
 testAsOwner("a lone server without its start page leaves the load balancer", async (owner) => {
@@ -181,7 +182,7 @@ testAsOwner("records that cannot be saved are a problem, and close no site", asy
   using _disk = fillDisk(owner);
   owner.save({ "site/film.mp4": film });
   await owner.run("sync ~/site/");
-  await untilStatusSays(owner, /has no room to save the latest changes/);
+  await untilStatusSays(owner, /has no disk space to save the latest changes/);
   await leaveAlone(owner);
   assertEquals(await statuses(second, "/", "/film.mp4"), [200, 503]);
   assertEquals(await statuses(await restart(owner), "/", "/_ring/serving"), [200, 200]);

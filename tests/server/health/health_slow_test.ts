@@ -78,6 +78,14 @@ function testWithServers(name: string, body: (owner: Owner, servers: Servers) =>
   });
 }
 
+testWithServers("the move of a lost file does not blame the disk space", async (owner, servers) => {
+  await servers.start("a");
+  await owner.run("put ~/wedding.jpg");
+  servers.damage("a");
+  await owner.run("verify");
+  await assertRejects(() => owner.run("move wedding.jpg party.jpg"), Error, "the content of a file is lost");
+});
+
 testWithServers(
   "a lost file is a problem with its name, also after a restart, until it is back",
   async (owner, servers) => {

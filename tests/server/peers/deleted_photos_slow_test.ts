@@ -68,7 +68,7 @@ testAsOwner("a new preview evicts the oldest one, and no deleted photo", async (
   }
   await visit(owner.ring.server(1), addresses[0] ?? "");
   assertEquals(countPhotos(second), photoCount);
-  await assertRejects(() => owner.run(`publish ${ids[0]}`), Error, "evicted to make room for newer ones");
+  await assertRejects(() => owner.run(`publish ${ids[0]}`), Error, "evicted to free disk space for newer ones");
   assertEquals((await owner.run(`publish ${ids[2]}`)).exitCode, 0);
   assertMatch((await owner.run("restore photos/ --deleted")).output, /5 files/);
 }, options);

@@ -7,7 +7,7 @@
  */
 import type { FrameConnection, Received } from "../../../protocol/wire/connection.ts";
 import { stallMs } from "../../../protocol/wire/stall.ts";
-import type { Address } from "../../../ring/address.ts";
+import { type Address, localAddressOf } from "../../../ring/address.ts";
 import { logger } from "../../../runtime/log.ts";
 import type { Refusals } from "../../../status/traffic/activity.ts";
 import type { Dialler } from "../dialler.ts";
@@ -125,7 +125,7 @@ export class BodyConnections {
     const connection = await this.#dialler.dial(address, { stallMs, onStall: () => this.#refusals.note("silence") });
     if (this.#isClosed) {
       connection.close();
-      throw new Error(`Cannot connect to ${address}: this server is stopping`);
+      throw new Error(`Cannot connect to ${localAddressOf(address)}: this server is stopping`);
     }
     const opened = new BodyConnection({ address, connection }, (ended) => this.#end(ended));
     this.#inUse.add(opened);

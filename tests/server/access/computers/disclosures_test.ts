@@ -37,7 +37,7 @@ testInDirectory("another member can neither change a disclosure nor crowd it out
   assert(noted !== undefined);
   disclosures.exchange([{ ...noted, computer: "other", secretMark: "0" }]);
   const flood = Array.from({ length: disclosuresMax }, (_, index) => ({ ...noted, id: `${index}` }));
-  assertThrows(() => disclosures.exchange(flood), Error, "cannot note");
+  assertThrows(() => disclosures.exchange(flood), Error, "cannot record");
   const { disclosures: kept, keptFrom } = openIn(folder).exchange([]);
   assertEquals([kept, keptFrom], [[noted], 0]);
 });
@@ -56,6 +56,6 @@ testInDirectory(
     const note = (id: string, computer: string) => ({ id, computer, way: "used" } as const);
     await disclosures.note(secret, Array.from({ length: disclosuresMax }, (_, index) => note(`${index}`, "laptop")));
     await disclosures.note(secret, [note("a", "laptop")]);
-    await assertRejects(() => disclosures.note(secret, [note("b", "desk")]), Error, "cannot note");
+    await assertRejects(() => disclosures.note(secret, [note("b", "desk")]), Error, "cannot record");
   },
 );

@@ -156,7 +156,7 @@ Deno.test("a newcomer of an older version is refused only by a ring with hidden 
     return (await refuseOlderNewcomer(insert, { self: id, members, dialler }))?.error;
   };
   const hidden = hideAddress("192.168.1.10:4043", id);
-  assertMatch(await refusalOf(hidden, {}) ?? "", /10\.0\.0\.2:4043 runs ring 0\.1\.0, .* update it/);
+  assertMatch(await refusalOf(hidden, {}) ?? "", /10\.0\.0\.2:4043 runs ring 0\.1\.0, .* upgrade it/);
   assertEquals(await refusalOf(hidden, { lines: true }), undefined);
   assertEquals(await refusalOf("10.0.0.1:4043", {}), undefined);
 });

@@ -13,7 +13,7 @@ const log = logger("server");
 
 /** The message about a server of an older release. */
 export function olderServerText(address: Address): string {
-  return `${describeAbsence("lines", address)}: update it`;
+  return `${describeAbsence("lines", address)}: upgrade it`;
 }
 
 /** Whether the server at an address is of an older release; `false` if it does not answer. */
