@@ -250,6 +250,7 @@ await loadPart({
   "tests/status/folder_problems_test.ts": () => import("../status/folder_problems_test.ts"),
   "tests/status/health_test.ts": () => import("../status/health_test.ts"),
   "tests/status/members_test.ts": () => import("../status/members_test.ts"),
+  "tests/status/problem_words_test.ts": () => import("../status/problem_words_test.ts"),
   "tests/status/site_problems_test.ts": () => import("../status/site_problems_test.ts"),
   "tests/status/state_test.ts": () => import("../status/state_test.ts"),
   "tests/status/traffic/admission_test.ts": () => import("../status/traffic/admission_test.ts"),

@@ -36,7 +36,7 @@ testWithoutSite("access lists every kind with its maker, and the command that en
   ]);
   const [text, page] = [await laptop.type("access"), (await browser.send("GET _ring/access.json")).text];
   assertMatch(text, /^computer +laptop: .*\(this computer\)\n.*last used on .*; to revoke it: ring forget laptop$/m);
-  assertMatch(text, /^login .*\n.*; ends on \d{4}-\d\d-\d\d; to revoke it/m);
+  assertMatch(text, /^login .*\n.*; expires on \d{4}-\d\d-\d\d; to revoke it/m);
   assertMatch(text, /^secret +restic at 127\.0\.0\.1\n +last used on .*This list cannot show:\n/ms);
   assertEquals(JSON.parse(page).rows.flatMap((row: AccessRow) => row.isOwn ? row.kind : []), ["computer", "login"]);
   const passwords = [password, link, invitation, browser.cookie, owner.secret?.reveal(), laptop.joined.secret.reveal()];
@@ -54,7 +54,7 @@ testAsOwner("access lists an open preview with its end, and without its address"
   const [{ id, until }] = JSON.parse((await askPage(owner, "GET previews.json")).text).previews;
   const [{ output }, { text }] = [await owner.run("access"), await askPage(owner, "GET access.json")];
   const endsOf = (rows: readonly AccessRow[]) => rows.flatMap(({ kind, endsAt }) => kind === "preview" ? endsAt : []);
-  assertMatch(output, /^preview +\/www\/: .*\n +made on .*; ends on [\d-]+$/m);
+  assertMatch(output, /^preview +\/www\/: .*\n +made on .*; expires on [\d-]+$/m);
   assertEquals(endsOf(JSON.parse(text).rows), [Date.parse(until)]);
   assert(!(output + text).includes(id.slice(0, 8)));
 

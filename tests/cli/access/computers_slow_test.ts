@@ -68,7 +68,7 @@ testWithoutSite("a join keeps the file of another ring that has a server at the 
 
 testWithoutSite("a ring that refuses writes gives a joining computer the secret, with a warning", async (owner) => {
   const laptop = new Laptop(owner, "ada");
-  assertMatch(await laptop.type(`join ${invitationOf(owner)}`), /no key of its own.*2 copies are asked for/);
+  assertMatch(await laptop.type(`join ${invitationOf(owner)}`), /no key of its own.*2 copies are required/);
   assert(owner.secret?.is((await redeem(await laptop.invite())).reveal()));
 }, { server: { minCopies: 2 } });
 
@@ -121,7 +121,7 @@ testWithoutSite(
     await owner.run("gc");
     await assertRejects(() => other.type("undo"), Error, 'the last command is "forget lost"');
     await assertRejects(() => lost.type("list"), Error, "ring join");
-    for (const invitation of invitations) await assertRejects(() => redeem(invitation), Error, "has ended");
+    for (const invitation of invitations) await assertRejects(() => redeem(invitation), Error, "was revoked");
     for (const one of [browser, phone, await Browser.open(code)]) {
       assertEquals((await one.send("GET _ring/log.json")).status, 401);
     }
@@ -154,16 +154,16 @@ testWithoutSite(
         .slice(1, -1),
       [
         "That is enough, apart from what is listed below: no server has given the ring's secret to lost.",
-        "These go on. End each that you do not know:",
+        "These still have access. Revoke each that you do not recognize:",
         "  the key ben, made by lost: ring key remove ben",
         "  the link oma, extended by lost: ring key remove oma",
         "  the link opa, made by lost: ring key remove opa",
         "  the computer second, which joined with an invitation of lost: ring forget second",
-        "These logins go on. End each whose browser is on lost:",
+        "These logins are still valid. Revoke each whose browser is on lost:",
         "  the login of HTTP at 127.0.0.1, made by desk: ring login end",
-        "These keys go on: ben, mine. If a program on lost had one, type `ring key remove NAME`.",
-        "A thief may have read the address of any link.",
-        "The servers note who uses the secret. `ring access` lists all that can get in.",
+        "These keys are still valid: ben, mine. If a program on lost had one, run `ring key remove NAME`.",
+        "A thief may have read the URL of any share link.",
+        "The servers have recorded who uses the secret. `ring access` lists everybody who has access.",
         "`ring log` shows which files were changed, and `ring private` who can read them.",
       ],
     );
@@ -198,8 +198,8 @@ for (const [way, invite] of Object.entries(waysToSecret)) {
 testWithoutSite("a server that cannot save the note keeps the secret", async (owner) => {
   const laptop = await Laptop.join(owner, "laptop");
   Deno.mkdirSync(`${owner.ring.directories[0]}/disclosures.json.new`);
-  await assertRejects(async () => await redeem(await laptop.invite()), Error, "cannot note who gets the secret");
-  await assertRejects(() => laptop.type("secret change --yes"), Error, "cannot note who gets the secret");
+  await assertRejects(async () => await redeem(await laptop.invite()), Error, "cannot record who gets the secret");
+  await assertRejects(() => laptop.type("secret change --yes"), Error, "cannot record who gets the secret");
   assertEquals(await listed(owner), ["laptop"]);
 }, { onDisk: true });
 
@@ -225,7 +225,7 @@ testWithoutSite(
     const members = async () => (await owner.context().status()).members;
     await eventually(async () => (await members()).some(({ name }) => name === "attic"));
     await crash(owner, attic);
-    assertMatch(await forget(owner, "lost"), /cannot tell.*\n {2}attic \S+ is away/);
+    assertMatch(await forget(owner, "lost"), /cannot tell.*\n {2}attic \S+ is down/);
     assertMatch(
       await forget(owner, "attic"),
       new RegExp(`^forgot the computer attic.*not enough.*forgot ${attic.address}`, "s"),

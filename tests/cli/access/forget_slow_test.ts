@@ -212,7 +212,7 @@ const histories: Readonly<Record<string, History>> = {
   },
   "rclone with a key": {
     verdict: "enough",
-    says: /^These keys go on: rclone\./,
+    says: /^These keys are still valid: rclone\./,
     async play(owner) {
       await join(owner);
       const password = await owner.addKey({ name: "rclone", read: [], write: [""] });
@@ -248,7 +248,7 @@ const histories: Readonly<Record<string, History>> = {
   },
   "a server that has left, returned and crashed": {
     verdict: "unknown",
-    says: /is away\. Repeat this command/,
+    says: /is down\. Repeat this command/,
     async play(owner) {
       const dataDirectory = () => owner.path("attic");
       const attic = await addServer(owner, { dataDirectory });
@@ -260,7 +260,7 @@ const histories: Readonly<Record<string, History>> = {
   },
   "more clients with the secret than a server notes": {
     verdict: "unknown",
-    says: new RegExp(`no more than ${secretUsesMax} clients`),
+    says: new RegExp(`at most ${secretUsesMax} clients`),
     async play(owner) {
       await join(owner);
       const authorization = `Bearer ${owner.secret?.reveal()}`;
@@ -277,7 +277,7 @@ for (const [name, { verdict, says = /^That is enough/, isMended, play }] of Obje
     const { verdict: found, lines } = await judge(owner);
     const line = lines.find((one) => says.test(one));
     assertEquals([found, line !== undefined], [verdict, true], lines.join("\n"));
-    assertMatch(lines.join("\n"), /note who uses the secret since \d{4}-\d\d-\d\d\./);
+    assertMatch(lines.join("\n"), /recorded who uses the secret since \d{4}-\d\d-\d\d\./);
     if (!isMended) return;
     await owner.run(line?.split(": ring ").at(-1) ?? "");
     assertEquals((await judge(owner)).verdict, "enough");

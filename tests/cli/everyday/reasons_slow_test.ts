@@ -130,7 +130,7 @@ testAsOwner("parallel writes of a command report the end of a link once, and so 
     await owner.addKey({ name: `link${count}`, read: ["album/"], write: [], isLink: true });
     context.beginCommand("delete");
     await context.ask((client) => Promise.all(names.map((name) => client.delete(name))));
-    assertEquals(context.output.match(/has ended/g)?.length, count);
+    assertEquals(context.output.match(/no longer works/g)?.length, count);
   }
 });
 

@@ -193,7 +193,7 @@ testAsOwner("deletions and purges take due files along, also at their holder", a
   for (const line of ["delete deleted.mp4", "delete deleted/ --yes", "purge purged.mp4", "purge purged/ --yes"]) {
     assertEquals((await owner.run(line)).exitCode, 0, line);
   }
-  assertMatch(await outputOf(owner, "purge / --deleted --yes"), /is away/);
+  assertMatch(await outputOf(owner, "purge / --deleted --yes"), /is down/);
   assertEquals(await owner.names(), ["kept.txt"]);
   await returnHome(owner);
   assertEquals(await owner.names(), ["kept.txt"]);

@@ -129,7 +129,7 @@ Deno.test("a flag on the command line overrides its variable, and variables that
 const variableMistakes: [Record<string, string>, string][] = [
   [{ RING_PORT: "abc" }, 'RING_PORT must be a whole number from 0 to 65535, not "abc"'],
   [{ RING_MEMORY: "yes" }, 'RING_MEMORY must be true or false, not "yes"'],
-  [{ RING_JOIN: "10.0.0.1" }, "RING_JOIN: An invitation is an address, a slash"],
+  [{ RING_JOIN: "10.0.0.1" }, "RING_JOIN: This is not an invitation, which has an address, a slash"],
   [{ RING_SITE: "/var/www/html" }, "RING_SITE must be a top-level folder in the ring"],
   [{ RING_NOTIFY: "x" }, "RING_NOTIFY must be the http or https URL of a webhook"],
   [{ RING_IP: "0.0.0.0" }, "RING_IP 0.0.0.0 listens on all addresses of this machine"],
@@ -195,7 +195,7 @@ const mistakes: [string[], string][] = [
   [["--tls-cert", "c"], "--tls-cert can only be given together with --tls-key"],
   [["--tls-key", "k"], "--tls-key can only be given together with --tls-cert"],
   [["--tls-ca", "a"], "--tls-ca can only be given together with --tls-cert"],
-  [["--join", "10.0.0.1"], "An invitation is an address, a slash and 36 characters"],
+  [["--join", "10.0.0.1"], "This is not an invitation, which has an address, a slash and 36 characters"],
   [["--join", line, "--prev-ip", "10.0.0.1"], "--join and --prev-ip cannot be given together"],
   [["--join", line, "--secret-file", "s"], "--join and --secret-file cannot be given together"],
   [["--log-format", "xml"], '--log-format must be text or json, not "xml"'],

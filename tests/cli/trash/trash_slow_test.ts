@@ -268,7 +268,7 @@ testWithoutSite("a purge of deleted files is refused while a server is away", as
   const { address } = owner.ring.server();
   const other = await startServer({ ip, port: 0, previous: address });
   await untilAlive(address, 2).finally(() => other.stop());
-  await assertRejects(() => owner.run("purge a --deleted"), Error, "is away");
+  await assertRejects(() => owner.run("purge a --deleted"), Error, "is down");
 }, { hasSecret: false });
 
 testWithoutSite("the bin of a folder reads as many rows beside ten times the deleted files", async (owner) => {

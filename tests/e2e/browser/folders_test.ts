@@ -37,10 +37,10 @@ Deno.test({
       await owner.go("Lake/");
       await page.click("#rename-folder");
       await owner.answer("Pond");
-      await said('The link to "Lake/" now opens "Pond/"');
+      await said('The share link to "Lake/" now opens "Pond/"');
       await isLately("moved the folder Lake/ to Pond/");
       await page.click("#toast-action");
-      await said('The link to "Pond/" now opens "Lake/"');
+      await said('The share link to "Pond/" now opens "Lake/"');
       assertEquals(await namesIn(""), ["Lake/", "www/"]);
     });
 

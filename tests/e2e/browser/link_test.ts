@@ -105,7 +105,7 @@ Deno.test({
       await owner.page.click("#selection-move");
       await owner.page.locator("dialog[open] input:not([type=checkbox]):not([type=radio])").fill("2026/");
       await owner.page.keyboard.press("Enter");
-      await owner.waitForText("#toast", 'The link to "Trip/" now opens "2026/Trip/"');
+      await owner.waitForText("#toast", 'The share link to "Trip/" now opens "2026/Trip/"');
     });
 
     await step("the open page follows", async () => {
@@ -116,7 +116,7 @@ Deno.test({
     await step("the owner gives the link another folder when it has lost its own", async () => {
       await ask("PUT", "Rome/1.png", { body: photo(1) });
       await ask("DELETE", "2026/Trip/");
-      await guest.waitForText("h1", "This link has ended");
+      await guest.waitForText("h1", "This link has expired or was revoked");
       await using owner = await WatchedPage.open(browser, await addressOf("pass"));
       await owner.waitForText("#lately", "The link for Oma has lost 2026/Trip/");
       await owner.page.goto(`${origin}/_ring/#/files/Rome/`);

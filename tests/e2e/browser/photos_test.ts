@@ -159,9 +159,9 @@ Deno.test({
     await owner.page.click("#question-confirm");
     await owner.waitForText("dialog[open] [role=status]", "The share with Tom was revoked.");
     // The open page leaves by itself.
-    await reader.waitForText("h1", "This link has ended");
+    await reader.waitForText("h1", "This link has expired or was revoked");
     await reader.page.goto(link);
-    await reader.waitForText("h1", "This link has ended");
+    await reader.waitForText("h1", "This link has expired or was revoked");
     // The first link of this browser still works.
     await reader.page.goto(`${origin}/_ring/#/files/trip/`);
     await reader.waitForText("#files-body", "1.png");
@@ -173,9 +173,9 @@ Deno.test({
     await owner.assertAccessible();
     await owner.page.getByLabel("Revoke the share with Oma Käthe").click();
     await owner.page.click("#question-confirm");
-    await reader.waitForText("h1", "This link has ended");
+    await reader.waitForText("h1", "This link has expired or was revoked");
     await reader.page.goto(`${origin}/_ring/#/files/trip/`);
-    await reader.waitForText("h1", "This link has ended");
+    await reader.waitForText("h1", "This link has expired or was revoked");
   },
 });
 

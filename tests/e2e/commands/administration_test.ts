@@ -15,7 +15,10 @@ testOnMachine("--min-copies refuses a write, small or large, if too few servers 
   for (const file of ["small.txt", "large.bin"]) {
     const refused = await first.runClient(["--put", file]);
     assertEquals([refused.code, refused.stdout], [5, ""]);
-    assertEquals(refused.stderr, `ring: Cannot put "${file}": 2 copies are asked for, and 1 server is live\n`);
+    assertEquals(
+      refused.stderr,
+      `ring: Cannot put "${file}": 2 copies are required (--min-copies), but only 1 server is live\n`,
+    );
   }
   const list = await first.runClient(["--list"]);
   assertEquals(list.stdout, "small.txt\n");

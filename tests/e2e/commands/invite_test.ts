@@ -147,7 +147,7 @@ testOnMachine("an invitation that cannot work is refused with an explanation", a
   const join = (line: string) => machine.run(["client", "--join", line]);
   const typing = await join(mistyped);
   assertEquals(typing.code, 2);
-  assertMatch(typing.stderr, /has a typing error/);
+  assertMatch(typing.stderr, /is mistyped/);
   const gone = await machine.run(["server", "--ip", machine.ip, "--join", line, "--prev-port", "1"]);
   assertEquals(gone.code, 2);
   assertMatch(gone.stderr, /--join and --prev-port cannot be given together/);

@@ -79,7 +79,7 @@ testReleases(
     try {
       for (const at of [first, second]) {
         const upgraded = await start(at, { names: [club, bakery] });
-        assertEquals(upgraded.stderr.includes("Orders a certificate"), false);
+        assertEquals(upgraded.stderr.includes("Ordering a certificate"), false);
       }
       const names = [club, bakery, shop];
       await pebble.setInDns(shop, false);
@@ -94,7 +94,7 @@ testReleases(
       await untilBoth(shop, /^ok$/);
 
       await pebble.setInDns(bakery, false);
-      await untilProblem(/The certificate of bakery\.test ends/);
+      await untilProblem(/The certificate of bakery\.test expires/);
       assertEquals(await visitBoth(bakery), ["ok", "ok"]);
       await untilBoth(bakery, /expired/i);
       assertEquals(await visitBoth(shop), ["ok", "ok"]);
@@ -142,7 +142,7 @@ testReleases(
     await until(/error: 421/, { at: second, name: bakery, pebble: test });
     const { stdout } = await other.runClient(["--status", ...secret], released);
     assertMatch(stdout, /different certificate authorities for club\.test/);
-    assertEquals(other.stderr.includes("Orders a certificate"), false);
+    assertEquals(other.stderr.includes("Ordering a certificate"), false);
 
     await start(first, { pebble: real, names });
     for (const at of [first, second]) await until(/^ok$/, { at, pebble: real });

@@ -59,7 +59,7 @@ testReleases("forget cannot tell beside a server that notes no uses of the secre
   const old = await machine.startServer(["--port", "4044", "--data", "old", "--join", invitation], then);
   await waitForRing([now, old]);
   assertEquals((await machine.run(["join", invitation, "--name", "ada", "--timeout", "60s"], { env })).code, 0);
-  const doubt = /:4044.* runs ring 1\.0\.0 or older.*does not note who uses the secret/;
+  const doubt = /:4044.* runs ring 1\.0\.0 or older.*does not record who uses the secret/;
   assertMatch((await machine.run(["access", ...now.clientFlags, ...owner])).stdout, doubt);
   assertMatch((await machine.run(["access", ...old.clientFlags, ...owner])).stderr, doubt);
   for (const options of [{}, then]) {

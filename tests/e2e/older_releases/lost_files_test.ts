@@ -22,7 +22,7 @@ testReleases(
 
     const now = await machine.startServer();
     const ring = (...words: readonly string[]) => machine.run([...words, ...now.clientFlags]);
-    const advice = "no other server has it. To bring it back: ring restore / --lost --from BACKUP";
+    const advice = "no other server has it. To restore it: ring restore / --lost --from BACKUP";
     for (const name of names) {
       await logs(now, `"site/${name}" was damaged or missing on this disk, and ${advice}`);
     }

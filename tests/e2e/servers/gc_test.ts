@@ -44,7 +44,7 @@ testOnMachine("--gc is refused while a server is dead, and works after that serv
   assertEquals([refused.code, refused.stdout], [1, ""]);
   assertMatch(
     refused.stderr,
-    new RegExp(`^ring: Cannot drop the tombstones: ${second.address} is dead, .*--forget .*\n$`),
+    new RegExp(`^ring: Cannot drop the tombstones: ${second.address} is dead, .*ring forget .*\n$`),
   );
   assertEquals(await recordCounts(first), [1, undefined, 1]);
 

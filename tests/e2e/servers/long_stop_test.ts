@@ -27,7 +27,7 @@ testOnMachine("a server that is started again during its stop waits, and is the 
   const { id } = await statusOf(second);
   const download = await beginDownload(second);
   second.kill("SIGTERM");
-  await untilLogged(second, "Waits up to 30 s");
+  await untilLogged(second, "Waiting up to 30 s");
   const next = machine.spawnServer(flags);
   await untilLogged(next, "is stopping");
   assertEquals((await download.bytes()).length, filmBytes);
@@ -39,7 +39,7 @@ testOnMachine("in a container, downloads get 5 s, and a second signal ends them"
   const server = await machine.startServer([], { env: { RING_CONTAINER: "true" } });
   const download = await beginDownload(server);
   server.kill("SIGINT");
-  await untilLogged(server, "Waits up to 5 s");
+  await untilLogged(server, "Waiting up to 5 s");
   assertEquals(await server.stop("SIGINT"), 130);
   await download.body?.cancel();
 });

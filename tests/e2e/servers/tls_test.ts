@@ -54,7 +54,7 @@ testOnMachine(
     assertEquals([got.code, got.stdout], [0, "abc"], got.stderr);
 
     const strangers: [string, readonly string[], RegExp][] = [
-      ["no TLS", secret, /speaks TLS: name its authority with --tls-ca/],
+      ["no TLS", secret, /requires TLS: name its authority with --tls-ca/],
       ["browsers' authorities", [...secret, "--tls"], /from an unknown authority/],
       [
         "no certificate",
@@ -64,7 +64,7 @@ testOnMachine(
       [
         "others' certificate",
         [...secret, ...await makeFlags(other, machine)],
-        /not of the authority that --tls-ca names/,
+        /not from the authority that --tls-ca names/,
       ],
       ["no secret", flags.slice(secret.length), /this ring has a secret/],
     ];
@@ -231,14 +231,14 @@ testOnMachine("a new server that the ring does not trust ends with exit code 5, 
   const flags = await makeFlags(authority, machine);
   const first = await machine.startServer(flags);
   const cases: [readonly string[], RegExp][] = [
-    [[], /^ring: Cannot join the ring of .*This ring speaks TLS/m],
-    [await makeFlags(other, machine), /^ring: Cannot join the ring of .*not of the authority/m],
+    [[], /^ring: Cannot join the ring of .*This ring requires TLS/m],
+    [await makeFlags(other, machine), /^ring: Cannot join the ring of .*not from the authority/m],
   ];
   for (const [used, text] of cases) {
     const newcomer = machine.spawnServer(["--prev-port", `${first.port}`, ...used]);
     assertEquals(await newcomer.exited, 5);
     assertMatch(newcomer.stderr, text);
   }
-  await eventually(() => /Refused 127\..*This ring speaks TLS/.test(first.stderr));
+  await eventually(() => /Refused 127\..*This ring requires TLS/.test(first.stderr));
   assertEquals(first.circle().length, 1);
 }, needsOpenssl);

@@ -21,7 +21,7 @@ testOnMachine("a server with --domain gets a certificate, and serves the site on
   await Deno.writeTextFile(machine.path("public/index.html"), "the site");
   const put = await server.runClient(["--sync", "public", "--to", "site/"]);
   assertEquals(put.code, 0, put.stderr);
-  await eventually(() => server.stderr.includes("HTTPS uses a certificate that is valid to"), {
+  await eventually(() => server.stderr.includes("HTTPS uses a certificate that is valid until"), {
     what: "a certificate",
   });
   const ca = await pebble.root();
@@ -50,14 +50,14 @@ testOnMachine("a site keeps its certificate when the secret of its server change
       ...["--acme", pebble.url, "--acme-ca", pebble.authorityPath],
       ...["--http-ip", ip, "--http-port", "0", "--plain-port", `${plainPort}`],
     ]);
-    await eventually(() => server.stderr.includes("HTTPS uses a certificate that is valid to"), {
+    await eventually(() => server.stderr.includes("HTTPS uses a certificate that is valid until"), {
       what: "a certificate",
     });
     return server;
   };
   await (await start()).stop("SIGTERM");
   const server = await start();
-  assertEquals(server.stderr.includes("Orders a certificate"), false);
+  assertEquals(server.stderr.includes("Ordering a certificate"), false);
   assertMatch(await get({ origin: webOrigin(server), ca: await pebble.root() }), /^HTTP\/1\.1 200 /);
 }, needsPebble);
 

@@ -33,22 +33,37 @@ testOnMachine(
     assertEquals(await title(), "Trip");
 
     await Deno.rename(mirror.path("Trip"), mirror.path("Rome"));
-    await mirror.says(/The link to "P\/Trip\/" now opens "P\/Rome\/"/);
+    await mirror.says(/The share link to "P\/Trip\/" now opens "P\/Rome\/"/);
     assertEquals(await title(), "Rome");
     await mirror.stop();
-    assertStringIncludes((await ring("move", "P/Rome/", "Italy/")).stderr, 'The link to "P/Rome/" now opens "Italy/"');
+    assertStringIncludes(
+      (await ring("move", "P/Rome/", "Italy/")).stderr,
+      'The share link to "P/Rome/" now opens "Italy/"',
+    );
     assertMatch((await ring("key", "list")).stdout, /Oma {2}read \/Italy\/ {2}add \/Italy\/ {2}until [^\n]*\d\n$/);
-    assertStringIncludes((await ring("undo", "--yes")).stderr, 'The link to "Italy/" now opens "P/Rome/"');
+    assertStringIncludes((await ring("undo", "--yes")).stderr, 'The share link to "Italy/" now opens "P/Rome/"');
     for (const to of ["www/Rome/", "P/Used/"]) {
-      assertStringIncludes((await ring("move", "P/Rome/", to)).stderr, 'The link to "P/Rome/" has ended: links follow');
-      assertEquals(await title(), "This link has ended");
-      assertStringIncludes((await ring("undo", "--yes")).stderr, 'The link to "P/Rome/" works again');
+      assertStringIncludes(
+        (await ring("move", "P/Rome/", to)).stderr,
+        'The share link to "P/Rome/" no longer works: a link follows',
+      );
+      assertEquals(await title(), "This link has expired or was revoked");
+      assertStringIncludes((await ring("undo", "--yes")).stderr, 'The share link to "P/Rome/" works again');
     }
-    assertStringIncludes((await ring("delete", "P/Rome/", "--yes")).stderr, 'The link to "P/Rome/" has ended');
+    assertStringIncludes(
+      (await ring("delete", "P/Rome/", "--yes")).stderr,
+      'The share link to "P/Rome/" no longer works',
+    );
     await ring("key", "add", "Box", "--link", "--add-to", "Inbox/");
-    assertStringIncludes((await ring("delete", "Inbox/", "--yes")).stderr, 'The link to "Inbox/" has ended');
+    assertStringIncludes(
+      (await ring("delete", "Inbox/", "--yes")).stderr,
+      'The share link to "Inbox/" no longer works',
+    );
     await ring("key", "add", "Opa", "--link", "--read", "P/Used/");
-    assertStringIncludes((await ring("purge", "P/Used/", "--yes")).stderr, 'The link to "P/Used/" has ended');
+    assertStringIncludes(
+      (await ring("purge", "P/Used/", "--yes")).stderr,
+      'The share link to "P/Used/" no longer works',
+    );
 
     await server.stop("SIGTERM");
     const logged = server.transcript + await Deno.readTextFile(machine.path("access.log"));

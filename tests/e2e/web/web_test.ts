@@ -137,7 +137,7 @@ testOnMachine("a server does not start if its --http-port is taken", async (mach
   using taken = Deno.listen({ hostname: machine.ip, port: 8051 });
   const fourth = await machine.startServer(["--port", "4051"]);
   assertEquals(webPort(fourth), taken.addr.port + 1);
-  assertMatch(fourth.stderr, /Port 8051 is taken, so the files are at port 8052 over HTTP/);
+  assertMatch(fourth.stderr, /Port 8051 is taken, so this server serves HTTP on port 8052/);
 });
 
 testOnMachine(

@@ -181,7 +181,7 @@ testWithNet("a link that has ended says so, and does not ask for the secret", as
   for (const target of ["/_ring/", "/trip/a.jpg", "/_ring/zip?name=trip/"]) {
     for (const accept of ["text/html", "*/*"]) {
       const { status, text } = await album.guest(target, { headers: { accept } });
-      assertEquals([status, /link has ended/.test(text), /secret/.test(text)], [401, true, false]);
+      assertEquals([status, /link has expired/.test(text), /secret/.test(text)], [401, true, false]);
     }
   }
   assertStringIncludes((await album.guest("/_ring/login")).text, "Log in to the ring");

@@ -36,7 +36,10 @@ testWithoutSite(
     owner.save({ "a/photo.jpg": "original" });
     await owner.mirrorOnce("~/a");
     const { message } = await assertRejects(() => owner.run("undo"), RingError);
-    assertMatch(message, /would delete the files that it has added, in every mirrored folder, also the originals/);
+    assertMatch(
+      message,
+      /would delete the files that the mirror has added, in every mirrored folder, including the originals/,
+    );
     const [, id] = /`ring undo (\w+)`/.exec(message) ?? [];
     assertEquals([(await owner.run(`undo ${id}`)).exitCode, await owner.names()], [0, []]);
   },

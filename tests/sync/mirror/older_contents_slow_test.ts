@@ -31,10 +31,10 @@ testWithoutSite(
     await mirror.says(/2 files have got the contents of older versions: "list.txt", "plan.txt"/);
     assertEquals(folderTexts(owner, "a"), { "plan.txt": "good plan", "list.txt": "good list" });
     const events = await eventually(async () =>
-      (await owner.run("status")).output.match(/.*contents of older.*/g) ?? false
+      (await owner.run("status")).output.match(/.*with older versions.*/g) ?? false
     );
     assertEquals(events.length, 1);
-    const [, undo = ""] = /gave 2 files .* ring (undo \w+)/.exec(events.join()) ?? [];
+    const [, undo = ""] = /replaced 2 files .* ring (undo \w+)/.exec(events.join()) ?? [];
     await owner.run(`${undo} --yes`);
     await mirror.says(/: 2 got/);
     assertEquals(folderTexts(owner, "a"), { "plan.txt": "spoilt plan", "list.txt": "spoilt list" });
