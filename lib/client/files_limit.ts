@@ -10,7 +10,7 @@ export const commandFilesMax = 2_000_000;
 /** The reason to refuse a command with more files than `max`. */
 export function tooManyFilesText(max = commandFilesMax): string {
   return `One command can handle at most ${max.toLocaleString("en")} files, so nothing was done: ` +
-    "take one folder after the other";
+    "run it for one folder at a time";
 }
 
 /** @throws {RingError} `failed` if there are too many files for one command. */

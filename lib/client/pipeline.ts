@@ -15,7 +15,7 @@ import { logClient } from "../runtime/client_log.ts";
 import { ConnectionError, type FrameConnection } from "../protocol/wire/connection.ts";
 import { decodeAnswer, decodeIncoming, encodeRequest } from "../protocol/wire/messages.ts";
 import { ProtocolError } from "../protocol/wire/protocol_error.ts";
-import type { Address } from "../ring/address.ts";
+import { type Address, localAddressOf } from "../ring/address.ts";
 import { describe } from "./answer.ts";
 import { answerMsMax, isSlow } from "./limit.ts";
 import { reasonOf } from "./reason.ts";
@@ -122,7 +122,7 @@ export class Pipeline {
     if (expected === "" || hash.digest("hex") === expected) return;
     throw new RingError(
       "failed",
-      `Cannot ${describe(request)}: the received bytes do not have the SHA-256 ${expected}`,
+      `Cannot ${describe(request)}: the received bytes do not have the SHA-256 ${expected}; try again`,
     );
   }
 
@@ -185,8 +185,8 @@ export class Pipeline {
   #failed(request: ClientRequest, { unsent = false, ...options }: ErrorOptions & { unsent?: boolean } = {}): RingError {
     const reason = this.#reason ?? "the connection is closed";
     const outcome = changesFiles(request) && !unsent ? "unknown" : "unavailable";
-    const text = `Cannot ${describe(request)} at ${this.#address}: ${reason}`;
-    const hint = outcome === "unknown" ? "; it may have been done or not" : "";
+    const text = `Cannot ${describe(request)} at ${localAddressOf(this.#address)}: ${reason}`;
+    const hint = outcome === "unknown" ? "; the outcome is unknown, so check it or try again" : "";
     return new RingError(outcome, `${text}${hint}`, options);
   }
 }

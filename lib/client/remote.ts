@@ -222,9 +222,11 @@ export class Remote {
     });
     for (const id of answer.unstoredAt) {
       const { name, address = id } = members.find((member) => member.id === id) ?? {};
+      const shown = localAddressOf(address);
       this.#warnOnce(
-        `${name === undefined ? address : `${name} (${address})`} could not store this change. While no other server ` +
-          "is live, its visitors may get 503 for the new files. Make room there; see: ring status",
+        `${name === undefined ? shown : `${name} (${shown})`} could not store this change. ` +
+          "While no other server is live, its visitors may get 503 for the new files. " +
+          "Free some disk space there; see: ring status",
       );
     }
     return answer;
@@ -240,10 +242,10 @@ export class Remote {
     const addresses = standInsOf(status);
     this.#lacksStandIn = needsStandIn(status) && addresses.length === 0;
     if (addresses.length === 0) return;
-    const lack = `${status.address} ${status.readOnly ? "is full and lacks files" : "is catching up"}`;
+    const lack = `${localAddressOf(status.address)} ${status.readOnly ? "is full and lacks files" : "is catching up"}`;
     try {
       const address = await this.#findAnswering(addresses, status.members);
-      this.remark(`${lack}, using ${address}`);
+      this.remark(`${lack}, using ${localAddressOf(address)}`);
       this.useServers([address]);
       this.#answering = address;
     } catch (error) {

@@ -28,7 +28,7 @@ export class RingError extends Error {
 export class ChangedError extends RingError {
   /** `changed` has the names of the first of these files. */
   constructor(readonly changed: readonly string[]) {
-    super("conflict", "Nothing was changed, as somebody else has changed some of the files in the meantime");
+    super("conflict", "Nothing was changed, as somebody else has changed some of the files in the meantime; try again");
   }
 }
 

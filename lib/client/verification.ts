@@ -6,6 +6,7 @@
  * verification fails.
  */
 import type { StatusAnswer } from "../protocol/requests.ts";
+import { localAddressOf } from "../ring/address.ts";
 import { isLive, type Member } from "../ring/membership/member.ts";
 import type { Verified } from "./answer.ts";
 import { type ConnectOptions, RingClient } from "./client.ts";
@@ -110,7 +111,7 @@ async function open(
   try {
     const status = await client.status();
     if (status.id === id) return { client, status };
-    throw new RingError("failed", `Another server answers at ${address}`);
+    throw new RingError("failed", `Another server answers at ${localAddressOf(address)}`);
   } catch (error) {
     client.close();
     throw error;

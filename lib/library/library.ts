@@ -14,7 +14,7 @@ import { isInternalFile, quoteText } from "../protocol/records/name.ts";
 import { longAddress, parseInvitation } from "../protocol/wire/invitation.ts";
 import { HandshakeError } from "../protocol/wire/protocol_error.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
-import { type Address, isHidden } from "../ring/address.ts";
+import { type Address, isHidden, localAddressOf } from "../ring/address.ts";
 import { messageOf } from "../runtime/errors.ts";
 import { checkContent, checkOptions, checkText } from "./arguments.ts";
 import { type JoinedRing, JoinedRings } from "./joined_rings.ts";
@@ -63,7 +63,7 @@ async function findTarget(
   }
   const [joined] = JoinedRings.ofUser().read();
   if (joined !== undefined) return joined;
-  throw new RingError("failed", "There is no ring to connect to: pass an address or an invitation, or type ring join");
+  throw new RingError("failed", "There is no ring to connect to: pass an address or an invitation, or run `ring join`");
 }
 
 class ConnectedRing implements Ring {
@@ -162,7 +162,7 @@ class ConnectedRing implements Ring {
   async #write<Result>(name: string, write: (client: RingClient) => Promise<Result>): Promise<Result> {
     const result = (this.#writes.get(name) ?? Promise.resolve()).catch((cause) => {
       if (!isUnanswered(cause)) return;
-      const text = `Cannot write ${quoteText(name)}: an earlier write of this name has got no answer`;
+      const text = `Cannot write ${quoteText(name)}: an earlier write of this name got no answer`;
       throw new RingError("unavailable", text, { cause });
     }).then(() => this.#ask(write));
     this.#writes.set(name, result);
@@ -243,7 +243,11 @@ class ConnectedRing implements Ring {
       // A client without a secret makes no handshake, so its first request is refused.
       const isRefused = secret === undefined && cause instanceof RingError && cause.kind === "failed";
       if (!isRefused) throw cause;
-      throw new RingError("forbidden", `Cannot ask the server at ${pool.address}: its ring needs a secret`, { cause });
+      throw new RingError(
+        "forbidden",
+        `Cannot ask the server at ${localAddressOf(pool.address)}: its ring needs a secret`,
+        { cause },
+      );
     }
     return pool;
   }

@@ -4,7 +4,7 @@
  */
 import { type ConnectOptions, RingClient } from "../client/client.ts";
 import { RingError } from "../client/ring_error.ts";
-import { type Address, parseAddress } from "../ring/address.ts";
+import { type Address, localAddressOf, parseAddress } from "../ring/address.ts";
 
 /** How many calls run at the same time. Further ones wait. */
 const callsMax = 32;
@@ -124,6 +124,6 @@ export class ServerPool {
 
   #unavailable(): RingError {
     const { reason = "it has not answered the calls before this one" } = this.#end.signal;
-    return new RingError("unavailable", `Cannot ask the server at ${this.address}: ${reason}`);
+    return new RingError("unavailable", `Cannot ask the server at ${localAddressOf(this.address)}: ${reason}`);
   }
 }

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError, type RingErrorKind } from "../../lib/client/ring_error.ts";
 import type { ClientAnswer } from "../../lib/protocol/requests.ts";
+import { hideAddress } from "../../lib/ring/address.ts";
 import { testWithNet } from "../support/permission.ts";
 import { answering, type Script, withServer } from "./fake_server.ts";
 import { bytes, failure, fileAnswer, hashOf, patient, withClient } from "./scripted_client.ts";
@@ -18,6 +19,18 @@ testWithNet("connect() fails with a clear message if no server runs at the addre
   const error = await failure(RingClient.connect(address, patient));
   assertEquals(error.kind, "unavailable");
   assertEquals(error.message, `Cannot reach a server at ${address}: nobody listens there`);
+});
+
+testWithNet("the errors of a client name a hidden server by its address in its own network", async () => {
+  let address = "";
+  await withServer((connection) => connection.receive().then(() => {}), async (of) => {
+    address = of;
+    const client = await RingClient.connect(hideAddress(of, "c2f54653"), patient);
+    assertStringIncludes((await failure(client.status())).message, `Cannot ask for the status at ${of}: `);
+  });
+  const error = await failure(RingClient.connect(hideAddress(address, "c2f54653"), patient));
+  assertEquals(error.message.includes(".hidden"), false, error.message);
+  assertStringIncludes(error.message, `Cannot reach a server at ${address}: `);
 });
 
 const kinds: [number, RingErrorKind][] = [
@@ -127,7 +140,7 @@ testWithNet("list() finds the private folders of an older server, which does not
 testWithNet("list() fails if a server sends the same page again", async () => {
   const script = answering(() => ({ type: "LIST", status: 200, files: [record("a")], next: "a" }));
   await withClient(script, async (client) => {
-    await assertRejects(() => Array.fromAsync(client.list()), RingError, "a page came twice");
+    await assertRejects(() => Array.fromAsync(client.list()), RingError, "the same part of the list twice");
   });
 });
 

@@ -54,7 +54,7 @@ for (const type of ["PUT", "DELETE"] as const) {
       const asked = type === "PUT" ? client.put("a", { size: 5, body: chunks("Hello") }) : client.delete("a");
       const error = await failure(asked);
       assertEquals(error.kind, "unknown");
-      assertStringIncludes(error.message, "may have been done or not");
+      assertStringIncludes(error.message, "the outcome is unknown");
       assert(client.closed);
     });
   });
