@@ -41,8 +41,8 @@ export async function planAccess(
   const [secret] = status.site === undefined ? [] : openings.flatMap(({ secrets }) => secrets);
   if (secret !== undefined) {
     throw new LocalError(
-      `Nothing was opened, as ${quoteText(secret)} may be a secret, and cannot stay private in a public folder: ` +
-        "move it to another folder first",
+      `Nothing was made public, as ${quoteText(secret)} may be a secret, and cannot stay private in a public ` +
+        "folder: move it to another folder first",
     );
   }
   // The openings of a folder and of the whole ring can have the same secrets.
@@ -81,7 +81,9 @@ async function stepOf(client: RingClient, name: string, acl: Acl): Promise<Step>
   const file = isFolderName(name) ? undefined : await findRecord(client, name);
   if (file !== undefined) {
     if (factOf(file, "mounted")) {
-      throw new LocalError(`${quoteText(name)} is in a bucket: make its folder private`);
+      throw new LocalError(
+        `${quoteText(name)} is in a bucket, where a single file cannot be private: make its folder private`,
+      );
     }
     return factsChangeOf(file, { acl, aclFrom: undefined });
   }

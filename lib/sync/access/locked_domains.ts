@@ -69,7 +69,7 @@ export async function describeLockedDomains(remote: Remote, command: Locking): P
   if (status.site !== undefined || pending !== undefined || lines.length === 0) return lines;
   return [
     ...lines,
-    `Upload a changed ${headersName} with \`ring put\`: a deploy keeps the files of other sites closed`,
+    `Upload a changed ${headersName} with \`ring put\`: after a deploy, the files of other sites would stay locked`,
   ];
 }
 

@@ -47,7 +47,7 @@ export async function planOpening(client: RingClient, folder: string, { named, i
   // Nobody could search it for secrets, and visitors might get the content that it has replaced.
   const lacking = records.find(({ sha256 }) => lost.has(sha256));
   if (lacking !== undefined) {
-    const text = `Nothing was opened, as no live server has ${quoteText(lacking.name)}. See: ring status`;
+    const text = `Nothing was made public, as no live server has ${quoteText(lacking.name)}. See: ring status`;
     throw new RingError("unavailable", text);
   }
   const secrets = new Map<string, Step>();
@@ -75,7 +75,7 @@ function closing(client: RingClient, record: FileRecord): Step {
   const isMounted = factOf(record, "mounted");
   if (isMounted || client.secret?.user !== undefined) {
     throw new LocalError(
-      `Nothing was opened, as ${quoteText(record.name)} may be a secret, and cannot stay private ` +
+      `Nothing was made public, as ${quoteText(record.name)} may be a secret, and cannot stay private ` +
         `${isMounted ? "in a bucket" : "with a key"}: move it to another folder first`,
     );
   }
@@ -85,6 +85,6 @@ function closing(client: RingClient, record: FileRecord): Step {
 /** Lists the secrets that were made private when their folder was opened. */
 export function reportSecrets(context: Pick<Report, "warn">, { secrets }: Opening): void {
   if (secrets.length === 0) return;
-  context.warn("These stay private, as they may be secrets; `ring public NAME` opens one:");
+  context.warn("These stay private, as they may be secrets; `ring public NAME` makes one public:");
   for (const name of secrets) context.warn(`  ${name}`);
 }

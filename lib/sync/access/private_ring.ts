@@ -7,6 +7,7 @@ import { isPublished, privacyLines } from "../../protocol/internal_files/privacy
 import type { Acl } from "../../protocol/records/facts.ts";
 import type { ListedFile, StatusAnswer } from "../../protocol/requests.ts";
 import { describeAbsence } from "../../ring/abilities.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import { LocalError } from "../local_error.ts";
 
 /** A request to give places a permission. The empty place is the whole ring. */
@@ -26,8 +27,8 @@ export function planPrivacy(client: RingClient, change: AccessChange): readonly 
   const { places, acl, status } = change;
   if (places.includes("") && status.withPrivateFlag === undefined) {
     throw new LocalError(
-      `${describeAbsence("withPrivateFlag", status.address)}: update it, or start ` +
-        `all servers ${acl === "private" ? "with" : "without"} --private`,
+      `${describeAbsence("withPrivateFlag", localAddressOf(status.address))}: ` +
+        `upgrade it, or start all servers ${acl === "private" ? "with" : "without"} --private`,
     );
   }
   return places.filter((place) => place === "" || canPublish(client, status)).flatMap((place) =>
@@ -46,7 +47,7 @@ export function* describePrivacyChange(client: RingClient, { places, acl, status
   if (acl === "private") {
     if (!places.includes("")) return;
     yield published.length === 0
-      ? "Reading now needs the ring's secret or a key. `ring public www/` opens one folder"
+      ? "Reading now needs the ring's secret or a key. `ring public www/` makes one folder public"
       : `These are no longer public: ${published.join(" ")}`;
     return;
   }
@@ -56,16 +57,17 @@ export function* describePrivacyChange(client: RingClient, { places, acl, status
   }
   if (!canPublish(client, status)) {
     yield status.withPrivateFlag === undefined
-      ? `It stays private, as ${describeAbsence("withPrivateFlag", status.address)}: update it`
-      : "It stays private, as the whole ring is: only the ring's secret opens a part of it";
+      ? `It stays private, as ${describeAbsence("withPrivateFlag", localAddressOf(status.address))}: upgrade it`
+      : "It stays private, as the whole ring is: you need the ring's secret to make a part of it public";
     return;
   }
   for (const address of withPrivateFlag) {
     if (older.includes(address)) {
-      yield `${address} does not show it, as ${describeAbsence("withPrivateFlag", "it")}: update it`;
+      yield `${localAddressOf(address)} does not show it to visitors, as ` +
+        `${describeAbsence("withPrivateFlag", "it")}: upgrade it`;
     } else if (places.includes("")) {
-      yield `${address} was started with --private. It is public now, too, but its next start ` +
-        "makes the whole ring private again: remove the flag";
+      yield `${localAddressOf(address)} was started with --private. ` +
+        "It is public now, too, but its next start makes the whole ring private again: remove the flag";
     }
   }
 }
@@ -75,17 +77,17 @@ export function* describePrivacy(status: StatusAnswer): Generator<string> {
   const { isPrivate, published = [], withPrivateFlag, older = [], address } = status;
   if (!isPrivate) return;
   if (withPrivateFlag === undefined) {
-    yield `Everything is private at ${address}, which was started with --private. ` +
+    yield `Everything is private at ${localAddressOf(address)}, which was started with --private. ` +
       `${describeAbsence("withPrivateFlag", "It")}: servers without the flag show the files`;
     return;
   }
   const open = older.filter((address) => !withPrivateFlag.includes(address));
   for (const address of open) {
-    yield `${address} shows the files to everybody, as ${describeAbsence("withPrivateFlag", "it")}: ` +
-      "update it, or start it with --private";
+    yield `${localAddressOf(address)} shows the files to everybody, as ` +
+      `${describeAbsence("withPrivateFlag", "it")}: upgrade it, or start it with --private`;
   }
   if (open.length > 0) return;
   yield published.length === 0
-    ? "Everything is private: `ring public www/` opens one folder, `ring public /` the whole ring"
+    ? "Everything is private: `ring public www/` publishes one folder, `ring public /` the whole ring"
     : "The ring is private: only what is listed as public can be read without the secret or a key";
 }

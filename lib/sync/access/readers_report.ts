@@ -186,7 +186,7 @@ export async function reportReaders(context: Remote & Report, question: ReadersQ
       described = describe(context, { ...question, places, after });
       for (const line of await findNewLocks(context, { ...question, after })) context.warn(line);
     } else if (ruled.length > 0) {
-      context.warn("A _headers has changed, and this server cannot say who reads the files now");
+      context.warn("A _headers has changed, and this server cannot say who can read the files now");
     }
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
@@ -289,7 +289,7 @@ export function reportOpened(
   if (opened.length > 0) report.warn(`Everybody can now read ${filesText(opened)}:`);
   for (const name of opened.slice(0, printedMax)) {
     const former = formerNames?.get(name);
-    report.warn(`  ${name}${former === undefined ? "" : `, which was closed as ${former}`}`);
+    report.warn(`  ${name}${former === undefined ? "" : `, which was protected as ${former}`}`);
   }
   if (opened.length > printedMax) {
     report.warn(`  and ${numberText(opened.length - printedMax)} more; --json lists all`);
@@ -346,7 +346,9 @@ export function reportKeys(
     const what = isFolderName(first) ? `files in ${first}` : filesText(files) + namesText(files);
     report.remark(`People with ${keysText(reaching)} can read ${what}`);
   }
-  if (hasMoreKeys) report.remark("There are too many links and keys to check them all: `ring key list` shows them");
+  if (hasMoreKeys) {
+    report.remark("There are too many share links and keys to check them all: `ring key list` shows them");
+  }
 }
 
 /** Names the links and keys in whose folder files have moved to another subfolder: that does not hide the files. */

@@ -177,7 +177,8 @@ class Backup {
         await keepFile(this.#folder, { file: { ...file, isPending: true }, sources: this.#sources });
       }
       for (const name of next.outdated) {
-        const reason = "no live server has its newest content. The backup keeps the older one";
+        const reason = "no live server has its newest content. The backup keeps the older one. " +
+          "Start the server that is off, and back up again";
         this.#tally.fail({ name }, new RingError("unavailable", `Cannot get ${quoteText(name)}: ${reason}`));
       }
       this.#folder.makeFolders(disk, this.#tally);

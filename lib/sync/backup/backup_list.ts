@@ -54,7 +54,8 @@ const formatVersion = 1;
 const about = "What the folder cannot hold of the files of a ring. To bring them back: " +
   "ring restore / --from FOLDER";
 
-const advice = ". If there are earlier backups beside it, move its folder away; otherwise back up into a new folder";
+const advice =
+  ". If there are earlier backups next to it, move this backup's folder away; otherwise back up into a new folder";
 
 /** How many lines are written at a time. */
 const linesAtOnce = 1000;
@@ -225,7 +226,7 @@ export async function readBackupList(folder: string): Promise<readonly BackedFil
       if (isJsonObject(value) && "ringbackup" in value) {
         announced = Number(value["lines"] ?? 0);
         if (value["ringbackup"] === formatVersion) continue;
-        throw new LocalError(`Cannot ${what}: a newer version of ring has written it`);
+        throw new LocalError(`Cannot ${what}: a newer release of ring has written it. Upgrade ring on this computer`);
       }
       const { type: contentType, modified, facts, pending, lost, ...file } = readLine(value, "it");
       files.push({
@@ -243,7 +244,7 @@ export async function readBackupList(folder: string): Promise<readonly BackedFil
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return undefined;
     if (error instanceof TypeError) {
-      throw new LocalError(`Cannot ${what}: it is not UTF-8, as if an editor had changed it`);
+      throw new LocalError(`Cannot ${what}: it is not UTF-8, as if an editor had changed it. Save it as UTF-8`);
     }
     if (error instanceof SyntaxError || error instanceof ProtocolError) {
       const reason = error instanceof SyntaxError ? "it is not JSON" : error.message;

@@ -90,16 +90,16 @@ export function planRestoredPrivacy(
     `are outside ${status.site}`;
   if (mayClose && displaced.length > 0) {
     throw new LocalError(
-      `Nothing was restored. ${displacedText}. Restore it into a new ring without --site, and type ` +
+      `Nothing was restored. ${displacedText}. Restore it into a new ring without --site, and run ` +
         `\`ring site ${status.site}\` there; or restore single folders, which come back private`,
     );
   }
   const closes = mayClose && before.isPrivate === true && !status.isPrivate && status.withPrivateFlag !== undefined;
   const after = closes ? before : status;
   const lost = published.filter((place) => !isPublished(after, place) && !isPublishedAlone(after, place));
-  const except = published.length === 0 ? "" : `; public is only ${published.join(" ")}`;
+  const except = published.length === 0 ? "" : `; visitors can read only ${published.join(" ")}`;
   const next = site === undefined
-    ? "`ring public /` opens it"
+    ? "`ring public /` makes it public"
     : `Only a ring without other files gets ${site} as its site folder`;
   const remark = displaced.length > 0
     ? `${displacedText}: they come back private`

@@ -82,11 +82,11 @@ export async function listRing(client: RingClient, known: readonly BackedFile[])
   const missing = [
     ...mounts.map((folder) => `${folder} is not in the backup, as its files are in a bucket`),
     ...(keys.every(({ stamp }) => stamp < reportedUpTo) ? [] : [
-      "Keys and links are not in the backup: after a restore into a new ring, make them again",
+      "Keys and share links are not in the backup: after a restore into a new ring, create them again",
     ]),
     ...(legacyCount === 0 ? [] : [
-      `${countText(legacyCount, ["object of S3 is", "objects of S3 are"])} not in the backup: update ` +
-      "all servers of the ring first",
+      `${countText(legacyCount, ["object of S3 is", "objects of S3 are"])} not in the backup: ` +
+      "upgrade all servers of the ring first",
     ]),
   ];
   return {

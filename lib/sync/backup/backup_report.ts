@@ -52,7 +52,13 @@ export function reportInstallation(
     periodMs: dayMs,
   };
   return remote.ask(async (client) => {
-    if (client.secret?.user !== undefined) throw new RingError("forbidden", "A backup cannot run with a folder's key");
+    if (client.secret?.user !== undefined) {
+      throw new RingError(
+        "forbidden",
+        "A backup cannot run with a key that is limited to folders: " +
+          "join this computer with an invitation from `ring invite`",
+      );
+    }
     const { expectsBackups } = await client.status();
     if (!expectsBackups) throw new RingError("failed", describeAbsence("expectsBackups", "The server"));
     await client.watch("", "", { installedBackup });

@@ -68,7 +68,12 @@ export class Downloads {
         const changed = await this.#receive(files, progress);
         if (rounds === roundsMax) {
           for (const { name } of changed) {
-            this.#tally.fail({ name }, new LocalError(`${quoteText(name)} changes all the time`));
+            this.#tally.fail(
+              { name },
+              new LocalError(
+                `${quoteText(name)} was not backed up, as it changed during each download. Back up again later`,
+              ),
+            );
           }
           return;
         }
@@ -147,8 +152,8 @@ export class Downloads {
     if (!(error instanceof RingError) && diskError("write", error) instanceof StoreFullError) {
       const hint = this.#hasEarlier ? `. ${fullSeriesText}` : "";
       throw new LocalError(
-        `The disk with ${quotePath(this.#folder.path)} is full. Make room, and run the command ` +
-          `again: it goes on where it has stopped${hint}`,
+        `The disk with ${quotePath(this.#folder.path)} is full. ` +
+          `Free some disk space there, and run the command again: it resumes where it stopped${hint}`,
       );
     }
     this.#tally.fail({ name }, localFailure(error, `write ${quotePath(this.#folder.pathOf(path))}`));

@@ -25,7 +25,7 @@ export function lockFolder(path: string): Disposable {
   const folder = system.locksFolders ? Deno.openSync(path) : openLockFile(path);
   if (folder.tryLockSync(true)) return folder;
   folder.close();
-  throw new LocalError(`Another \`ring backup\` is writing to ${quotePath(path)}`);
+  throw new LocalError(`Another \`ring backup\` is writing to ${quotePath(path)}: wait until it has finished`);
 }
 
 /** Opens a file in the user's cache that stands for a folder. A file in the backup itself would be uploaded with it. */
@@ -42,7 +42,7 @@ export function assertEmpty(folder: string): void {
     if (newDiskFolders.has(name)) continue;
     const hint = listBackups(folder).length === 0
       ? "use a new folder"
-      : "to go on with the backups in it, add --keep and --keep-monthly as in their last run";
+      : "to continue the backups in it, add --keep and --keep-monthly as in their last run";
     throw new LocalError(
       `Cannot back up to ${quotePath(folder)}: it has other files, such as ` + `${quoteText(name)}; ${hint}`,
     );
@@ -65,9 +65,9 @@ export function assertNothingLost(last: string, { before, after }: Succession): 
   const lost = before.find(({ text, sha256 }) => text === undefined && !contents.has(sha256));
   if (lost === undefined) return;
   throw new LocalError(
-    `The backup stays as it is: it is of a ring with other servers, and would lose ${quoteText(lost.name)}. ` +
-      `For another ring, use another folder. If this one has taken its place, add --yes, or bring the files back: ` +
-      restoreCommand(last),
+    "The backup stays as it is: it belongs to a ring with other servers, and would lose " +
+      `${quoteText(lost.name)}. For another ring, use another folder. ` +
+      `If this ring replaces the old one, add --yes, or restore the files first: ${restoreCommand(last)}`,
   );
 }
 

@@ -66,7 +66,8 @@ export function nextOrder(folder: string): number {
 export async function beginBackup(folder: string, report: Pick<Report, "warn">): Promise<string> {
   if (await readBackupList(folder) !== undefined) {
     throw new LocalError(
-      `Cannot keep earlier backups in ${quotePath(folder)}: it is a backup without --keep; use ` + "another folder",
+      `Cannot keep earlier backups in ${quotePath(folder)}: it holds a single backup, made without --keep; ` +
+        "use another folder",
     );
   }
   const incomplete = join(folder, incompleteName);
@@ -79,8 +80,8 @@ export async function beginBackup(folder: string, report: Pick<Report, "warn">):
   const canLink = hasHardLinks(folder);
   if (!canLink) {
     report.warn(
-      `The disk with ${quotePath(folder)} has no hard links, so each backup downloads all files, ` +
-        "and takes their full room",
+      `The disk with ${quotePath(folder)} has no hard links, so each backup downloads all files, and needs ` +
+        "disk space for all of them",
     );
   }
   if (isBegun) return incomplete;

@@ -140,8 +140,9 @@ function findClashes(files: readonly BackedFile[], records: ReadonlyMap<string, 
   const clashes = new Map<string, string>();
   for (const name of backed.values().filter((name) => !records.has(name))) {
     const file = foldersOf(name).find((folder) => others.has(folder));
-    if (file !== undefined) clashes.set(name, `${quotePath(file)} is a file now`);
-    else if (folders.has(name)) clashes.set(name, "it is a folder now");
+    if (file !== undefined) {
+      clashes.set(name, `${quotePath(file)} is now a file in the ring; move or delete that file first`);
+    } else if (folders.has(name)) clashes.set(name, "it is now a folder in the ring; move or delete that folder first");
   }
   return clashes;
 }
@@ -212,8 +213,8 @@ async function damageOf(path: string, { name, sha256, isPending }: BackedFile): 
   try {
     if (await hashFile(path, Deno.statSync(path).size) === sha256) return undefined;
     const reason = isPending
-      ? "the backup was interrupted before it had arrived"
-      : "it was damaged or changed since the backup";
+      ? "the backup was interrupted before it had saved this file"
+      : "its copy was damaged or changed since the backup";
     return new LocalError(
       `Cannot restore ${quoteText(name)}: ${reason}; to upload it as it is: ` + `ring put ${path} --as ${name}`,
     );

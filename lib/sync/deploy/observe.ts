@@ -147,7 +147,10 @@ async function readFolder(
 /** In a ring with a site folder, refuses the whole ring. */
 function assertIsPlace(prefix: string, { site }: StatusAnswer): void {
   if (site === undefined || prefix !== "") return;
-  throw new RingError("conflict", `Cannot sync the whole ring, as its site is the folder ${site}: leave out --to`);
+  throw new RingError(
+    "conflict",
+    `Cannot sync the whole ring, as it has a site folder: to deploy to ${site}, leave out --to`,
+  );
 }
 
 /** In a ring with a site folder, tells the user if visitors cannot read a folder. */
@@ -158,7 +161,7 @@ function reportPlace(
   const { site } = status;
   if (site === undefined || isPublished(status, prefix)) return;
   report.remark(
-    `Visitors cannot read ${prefix}, as it is outside the site's folder. ` +
+    `Visitors cannot read ${prefix}, as it is outside the site folder. ` +
       `To make it a part of the site: --to ${shellWord(site + prefix)}` +
       (isTopFolder(prefix) ? `; for a second site: ring public ${shellWord(prefix)}` : ""),
   );
@@ -178,7 +181,7 @@ function reportUnusable(
   const names = listed.map(({ name }) => name).filter((name) => !system.allowsName(name.slice(prefix.length)));
   if (names.length === 0) return;
   report.remarkOnce(
-    `Kept the files whose names ${system.name} does not allow${namesText(names)}; ring delete deletes them`,
+    `Kept the files whose names ${system.name} does not allow${namesText(names)}; to delete them, run \`ring delete\``,
   );
 }
 

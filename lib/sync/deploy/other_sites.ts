@@ -6,6 +6,7 @@ import type { Remote } from "../../client/remote.ts";
 import { compareMembers } from "../../client/verification.ts";
 import { foldersOf } from "../../protocol/records/name.ts";
 import type { SiteAddress, StatusAnswer } from "../../protocol/requests.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { LocalFile } from "../folder/local_files.ts";
@@ -83,7 +84,7 @@ async function askOthers(context: Remote & Report, { id, members }: StatusAnswer
   const known = standings.flatMap((standing) => "status" in standing ? [standing.status] : []);
   if (known.length < others.length) {
     const addresses = others.filter((other) => !known.some(({ id }) => id === other.id)).map(({ address }) => address);
-    context.remark(`Cannot get the list of sites from ${addresses.join(", ")}`);
+    context.remark(`Cannot get the list of sites from ${addresses.map(localAddressOf).join(", ")}. See: ring status`);
   }
   return known.flatMap(({ sites = [] }) => sites);
 }

@@ -129,7 +129,8 @@ async function findGaps(remote: Remote, { headers, folder, files, gone }: Upload
   if (twins.length === 0) return gaps;
   return [
     ...gaps,
-    `protects a page, but not a file with a similar name, which may have the same text${namesText(twins)}. Add a rule`,
+    `protects a page, but not a file with a similar name, which may have the same text${namesText(twins)}. ` +
+    "Add a rule for each such file",
   ];
 }
 

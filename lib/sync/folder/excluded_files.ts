@@ -27,7 +27,7 @@ const reasons = {
   ring: "it is the data or the secret of a ring server",
   mirror: "it belongs to another mirror",
   unfinished: "it is not complete yet",
-  conflict: "it has lost a conflict in a mirror",
+  conflict: "it is a conflict copy of a mirror",
   packages: "it has packages for development",
   dotFile: "its name begins with a dot",
 } as const satisfies Record<ExclusionReason, string>;

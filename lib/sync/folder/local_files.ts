@@ -232,7 +232,7 @@ async function addPath(
   }
   if (!info.isFile) throw cannotPut(path, "it is neither a file nor a folder");
   if (new SecretFiles(search.secrets).has(info)) {
-    throw cannotPut(path, "it gives access to the ring");
+    throw cannotPut(path, "it contains credentials that give access to the ring");
   }
   const name = given ?? top + basename(path);
   const invalid = nameError(name);
@@ -395,7 +395,7 @@ function withoutDoubles(
       const both = `${quotePath(other.path)} and ${quotePath(file.path)}`;
       throw new ArgumentError(`${both} would both be stored as ${quoteText(name)}`);
     } else {
-      const reason = "the name of another file differs only in how the accents are encoded";
+      const reason = "the name of another file differs only in how the accents are encoded; rename one of them";
       doubles.push({ path: file.path, error: cannotPut(file.path, reason) });
     }
   }

@@ -93,7 +93,9 @@ export class WatchedFolder implements Disposable {
     const path = `${this.#path.replace(/\/+$/, "")}/${ignoreFileName}`;
     if (exists(path)) this.#hadRules = true;
     else if (this.#hadRules) {
-      throw new LocalError(`Nothing was synced, as ${quotePath(path)} is gone: put it back, or create an empty one`);
+      throw new LocalError(
+        `Nothing was synced, as ${quotePath(path)} is gone: put it back, or create an empty file in its place`,
+      );
     }
   }
 

@@ -117,7 +117,7 @@ export function reportVerdict(
         "To keep the password, rename each file, or give it a rule of its own",
     );
   }
-  if (closed) report.remark(`This would close ${filesText(closed)}`);
+  if (closed) report.remark(`This would restrict access to ${filesText(closed)}`);
   if (addedWithPassword) report.remark(`Visitors would need a password for ${filesText(addedWithPassword)}`);
   if (otherPasswords) report.warn(`This would change the passwords of ${filesText(otherPasswords)}`);
   return {
@@ -158,7 +158,7 @@ export function reportOlderPasswords(report: Report, { otherPasswords }: Verdict
   if (otherPasswords === undefined) return {};
   report.warn(
     `The passwords of an older _headers work again for ${filesText(otherPasswords)}. ` +
-      "If a former member knows one, change it",
+      "Change them if somebody who knows them should no longer have access",
   );
   return { otherPasswords: otherPasswords.count };
 }

@@ -51,7 +51,7 @@ export async function moveFile(move: SingleMove): Promise<Pick<FileAnswer, "copi
     }
   }
   if (newest === undefined) return {};
-  throw new RingError("conflict", "others keep changing it");
+  throw new RingError("conflict", "others keep changing it; try again later");
 }
 
 /** Copies a file, unless an earlier run has. Returns the stamp of the copy. */
@@ -63,7 +63,7 @@ async function copyFile({ remote, client, record, name }: SingleMove): Promise<S
       throw new RingError("conflict", `there is already a file ${quoteText(name)}, which no live server has`);
     }
     if (await isSame(client, record, there)) return there.stamp;
-    const text = `there is already a file ${quoteText(name)} with another content`;
+    const text = `there is already a file ${quoteText(name)} with different content`;
     throw new RingError("conflict", text);
   }
   const { size, contentType, modified } = record;
@@ -78,7 +78,7 @@ async function copyFile({ remote, client, record, name }: SingleMove): Promise<S
     })
     : await client.put(name, { ...options, body: await bytesOf(body) });
   if (stamp !== undefined) return stamp;
-  throw new RingError("failed", `The server did not confirm that it has stored ${quoteText(name)}`);
+  throw new RingError("failed", `The server did not confirm that it has stored ${quoteText(name)}; try again`);
 }
 
 async function isSame(client: RingClient, one: FileRecord, other: FileRecord): Promise<boolean> {

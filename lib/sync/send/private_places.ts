@@ -55,8 +55,8 @@ export async function planPrivate(
     const { changes, keepsPrivate } = await client.status();
     if (!changes || !keepsPrivate) {
       throw new LocalError(
-        `Nothing was uploaded, as ${quoteText(places[0] || "/")} is private by the list in ${privateListName}, and ` +
-          `${describeAbsence("keepsPrivate")}: update that server first`,
+        `Nothing was uploaded, as ${quoteText(places[0] || "/")} is private by the list in ` +
+          `${privateListName}, and ${describeAbsence("keepsPrivate")}: upgrade that server first`,
       );
     }
     for (const place of places) {
@@ -111,7 +111,7 @@ export function assertHasSecret({ secret }: RingClient): void {
 /** Throws a {@linkcode LocalError} if a server of the ring would show private files. */
 export function assertKeepsPrivate({ changes, keepsPrivate }: StatusAnswer): void {
   if (!changes || !keepsPrivate) {
-    throw new LocalError(`${describeAbsence("keepsPrivate", "A server")}: update it first`);
+    throw new LocalError(`${describeAbsence("keepsPrivate", "A server")}: upgrade it first`);
   }
 }
 

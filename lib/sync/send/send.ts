@@ -479,7 +479,7 @@ class Sender {
     }
     if (isUpload(step) && this.#private.isPrivate(step.name)) throw cannotHide(step);
     throw new LocalError(
-      `Cannot change ${quoteText(step.name)} while ${describeAbsence("changes")}: update it`,
+      `Cannot change ${quoteText(step.name)} while ${describeAbsence("changes")}: upgrade it`,
     );
   }
 

@@ -22,7 +22,7 @@ testWithoutSite("ring public lists what it opens, and keeps secrets private", as
     ...["Everybody can now read 3 files:", "  docs/.env", "  docs/a.txt", "  docs/sub/b.txt"],
     'No visitor can read 4 files: "docs/.ssh/config", "docs/a.kdbx", "docs/inner/a.txt", "docs/note.txt"',
     "Not everything is public: publish a private file or folder with `ring public NAME`, or remove a password from _headers",
-    "These stay private, as they may be secrets; `ring public NAME` opens one:",
+    "These stay private, as they may be secrets; `ring public NAME` makes one public:",
     ...["  docs/.ssh/", "  docs/a.kdbx", "  docs/note.txt", ""],
   ]);
 });
@@ -40,7 +40,7 @@ testWithoutSite("ring undo after ring public or ring private of a folder leaves 
   for (const [verb, opposite] of [["private", "public"], ["public", "private"]]) {
     await owner.set(`${verb} docs/`);
     const error = await owner.run("undo --yes").then(({ output }) => output, String);
-    assertStringIncludes(error, `which \`ring ${opposite} docs/\` takes back`);
+    assertStringIncludes(error, `which you can undo with \`ring ${opposite} docs/\``);
     assertEquals(await owner.names(), ["docs/a.txt"]);
   }
   owner.save({ "docs/b.txt": "b" });

@@ -128,7 +128,7 @@ for (const way of ["sync", "publish"]) {
     }
     await owner.assertFiles({ private: ["_headers", "board/b.txt", "members/a.txt"] });
     const { output, json } = await owner.run(`${command} --yes`);
-    assertStringIncludes(output, "\n  Members/a.txt, which was closed as members/a.txt\n");
+    assertStringIncludes(output, "\n  Members/a.txt, which was protected as members/a.txt\n");
     assertEquals((json.opened as string[]).toSorted(), opened);
   });
 }

@@ -220,12 +220,12 @@ Deno.test("the owner learns which programs, deploys, keys, links and mirrors nee
   });
   const needs = [...describeNeeds(planSite(survey, "www/"), { survey, status: { members: [] } })];
   const expected = [
-    /page gets a port of its own/,
+    /web UI gets a port of its own/,
     /^WebDAV, restic/,
     /^People with a key/,
     /use these: "r\/"/,
     /`ring sync --to d\/` becomes `--to www\/d\/`/,
-    /No deploy has put 1 file.*: "a"/,
+    /No deploy has uploaded 1 file.*: "a"/,
     /link "Eve".*new one for www\/d\//,
     /`ring key add ci --write www\/`/,
     /key "doc".*with www\/d\//,

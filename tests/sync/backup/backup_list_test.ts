@@ -56,7 +56,7 @@ testInDirectory("a damaged list is refused with the number of its line", async (
     ['{"name":"a"', "line 3 is damaged (it is not JSON)"],
     ['{"name":"a"}', "line 3 is damaged"],
     [lines[2]?.replace("about.file", "../about") ?? "", '".." may not be a segment'],
-    ['{"ringbackup":2}', "a newer version of ring has written it"],
+    ['{"ringbackup":2}', "a newer release of ring has written it"],
   ];
   for (const [line, message] of cases) {
     await Deno.writeTextFile(path, lines.with(2, line).join("\n"));

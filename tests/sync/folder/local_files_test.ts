@@ -86,7 +86,7 @@ testInDirectory("findLocalFiles() never includes a secret file, whatever its nam
   const { files, excluded } = await findLocalFiles([folder], options);
   assertEquals([files.map(({ name }) => name), excluded.length], [["index.html"], 2]);
   const { wrong: [failure] } = await findLocalFiles([secret], options);
-  const sentence = `Cannot put "${secret}": it gives access to the ring`;
+  const sentence = `Cannot put "${secret}": it contains credentials that give access to the ring`;
   assertEquals(describeFailure(failure?.error).message, sentence);
 });
 
@@ -248,7 +248,7 @@ testInDirectory("findLocalFiles() returns the other files if one cannot be uploa
   assertEquals(files.map(({ name }) => name), ["e\u0301", "z.html"]);
   assertEquals(failures.map(({ error }) => describeFailure(error).message), [
     'Cannot use the name "a\\\\b": it has a backslash',
-    `Cannot put "${folder}/\u00e9": the name of another file differs only in how the accents are encoded`,
+    `Cannot put "${folder}/\u00e9": the name of another file differs only in how the accents are encoded; rename one of them`,
   ]);
   assertEquals(excluded.map(({ name }) => name), ["Icon\r"]);
   // The paths that a shell passes for `*`.

@@ -79,7 +79,7 @@ for (const [free, bytes, expected] of rooms) {
     else aside.makeSpace(bytes);
     assertEquals(asideTexts(directory.path).map(([name]) => name).join(""), expected);
     const files = expected === "" ? '3 files: "a", "b", "c"' : '2 files: "a", "b"';
-    const line = `The disk is short of room, so x/.ring/replaced no longer keeps its oldest ${files}`;
+    const line = `This computer is low on disk space, so x/.ring/replaced no longer keeps its oldest ${files}`;
     assertEquals(aside.takeLines("x"), expected === "abc" ? [] : [line]);
   });
 }

@@ -17,7 +17,7 @@ testWithoutSite("many deletions are one change, which an undo brings back into e
   owner.save({ "a/many": undefined });
   await mirrors.pass(30_000);
   mirrors.assertTexts(manyTexts("b/many", 30, { isGone: true }));
-  const [, id] = /30 deleted in the ring; to take this back: ring undo (\S+)/.exec(a.output) ?? [];
+  const [, id] = /30 deleted in the ring; to undo this: ring undo (\S+)/.exec(a.output) ?? [];
   assertEquals((await owner.run(`undo ${id}`)).exitCode, 0);
   await mirrors.pass(1000);
   mirrors.assertTexts({ ...manyTexts("a/many", 30), ...manyTexts("b/many", 30) });

@@ -146,7 +146,10 @@ testWithoutSite("a key makes and deletes only the folders that it may write", as
   owner.save({ "a/docs/kept": undefined, "a/ada/old": undefined });
   makeFolders(owner, "a/ada/new", "a/docs/new");
   const output = await owner.mirrorOnce("~/a");
-  assertEquals(output.match(/\S+ stays [^:]*/g), ["docs/new/ stays only here", "docs/kept/ stays in the ring"]);
+  assertEquals(output.match(/\S+ (stays|is not) [^:]*/g), [
+    "docs/new/ is not uploaded",
+    "docs/kept/ is not deleted in the ring",
+  ]);
   const content = { size: 1, body: new Uint8Array(1), replaces: "" };
   await assertRejects(
     () => owner.context().ask((client) => client.put(`${internalNames.markers}ada/x`, content)),

@@ -33,10 +33,10 @@ for (const hasTombstones of [true, false]) {
       there: "moved",
     });
     assertEquals(asideTexts(owner.path("old")), ["changed: old"]);
-    assertMatch(await owner.mirrorOnce("~/old"), /deleted is not sent, as it was deleted in the ring/);
+    assertMatch(await owner.mirrorOnce("~/old"), /deleted is not uploaded, as it was deleted in the ring/);
     // The purged file goes on waiting. A file that is saved again is sent, also with the same content.
     owner.save({ "old/deleted": "deleted" });
-    assertMatch(await owner.mirrorOnce("~/old"), /purged is not sent, as it was purged/);
+    assertMatch(await owner.mirrorOnce("~/old"), /purged is not uploaded, as it was purged/);
     assertEquals(await owner.names(), ["docs/changed", "docs/deleted", "docs/own", "docs/there"]);
   });
 }
@@ -44,7 +44,7 @@ for (const hasTombstones of [true, false]) {
 testWithoutSite("a folder of the ring without files gets all of an old copy, except what was purged", async (owner) => {
   await mirrorAndCopy(owner, { deleted: "deleted", purged: "password" });
   for (const line of ["delete docs/deleted", "purge docs/purged"]) await owner.run(line);
-  assertMatch(await owner.mirrorOnce("~/old --to docs/"), /purged is not sent, as it was purged/);
+  assertMatch(await owner.mirrorOnce("~/old --to docs/"), /purged is not uploaded, as it was purged/);
   assertEquals(await owner.names(), ["docs/deleted"]);
 });
 
@@ -55,7 +55,7 @@ testWithoutSite("an old copy brings no deleted file back whose content the ring 
   // This file needs the room of both.
   await owner.send({ method: "PUT", target: "/docs/new", body: "y".repeat(90_000) });
   owner.save({ "old/later": "saved after the deletion" });
-  assertMatch(await owner.mirrorOnce("~/old --to docs/"), /deleted is not sent, as it was deleted in the ring/);
+  assertMatch(await owner.mirrorOnce("~/old --to docs/"), /deleted is not uploaded, as it was deleted in the ring/);
   assertEquals(await owner.names(), ["docs/later", "docs/new"]);
   assertEquals(folderTexts(owner, "old").deleted, large);
 }, { server: { bytesMax: 100_000 } });

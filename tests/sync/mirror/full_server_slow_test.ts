@@ -82,12 +82,18 @@ async function editAtHome(owner: Owner, { isMirrored }: { readonly isMirrored: b
   await stopHome(owner);
 }
 
+/** Waits until the status shows this reason for a stuck file. */
+async function untilStuck(owner: Owner, reason: RegExp): Promise<void> {
+  await eventually(async () => reason.test((await owner.run("status")).output), { what: `the reason ${reason}` });
+}
+
 for (const client of ["the secret", "a key"]) {
   testAtSmallServer(`a mirror with ${client} waits for a due file, and syncs all others`, async (owner) => {
     if (client === "a key") owner.logIn(await owner.addKey({ name: "ada", read: [], write: ["Notes/"] }));
     await editAtHome(owner, { isMirrored: false });
     await using mirror = await owner.mirror(line);
     assertMatch(mirror.output, /except for 1 that is stuck: "plan.txt"/);
+    if (client === "the secret") await untilStuck(owner, /No live server has the newest content of plan.txt/);
     owner.save({ "Notes/other.txt": "other" });
     await mirror.says(/put other.txt/);
     await startSecond(owner, {});
@@ -104,6 +110,7 @@ testAtSmallServer("a running mirror is stuck when the only server with one of it
   await stopHome(owner);
   await mirror.says(/No live server has the newest content of 1 file[^]*except for 1 that is stuck/);
   assertNotMatch(mirror.output, /put plan|Cannot/);
+  await untilStuck(owner, /plan.txt is up to date in this folder, but no live server has its content/);
 });
 
 testAtSmallServer("an edit of a due file becomes a conflict when its holder is back", async (owner) => {

@@ -18,9 +18,9 @@ testWithoutSite("a backup that is restored while the mirror runs takes nothing b
   }
   owner.save({ "a/added.txt": undefined });
   copy("backup", "a");
-  await mirror.says(/was restored or deleted[^]*purged\.txt is not sent, as it was purged/);
+  await mirror.says(/was restored or deleted[^]*purged\.txt is not uploaded, as it was purged/);
   owner.save({ "a/purged.txt": undefined });
-  await mirror.says(/is not sent[^]*equal with the ring/);
+  await mirror.says(/is not uploaded[^]*equal with the ring/);
   assertEquals(await owner.names(), ["added.txt", "plan.txt", "same.txt"]);
   const files = [...Deno.readDirSync(owner.path("a"))].map(({ name }) => name).sort();
   assertEquals(files, [".ring", "added.txt", "deleted.txt", "plan.txt", "same.txt"]);

@@ -1,8 +1,22 @@
 /** The notes of a mirror. */
 import { assertEquals } from "@std/assert";
+import { systemClock } from "../../../lib/runtime/clock.ts";
+import { explainErrors } from "../../../lib/status/reasons.ts";
+import { NoSpaceError } from "../../../lib/sync/mirror/act/download_space.ts";
 import { batchBytesMax, Transfers } from "../../../lib/sync/mirror/act/transfers.ts";
+import { Notes } from "../../../lib/sync/mirror/report/notes.ts";
+import { noProgress } from "../../../lib/sync/report.ts";
 import { testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
+
+Deno.test("an alarm blames a mirror's full disk on its computer, and not on the ring", () => {
+  const ignore = () => {};
+  const lines = { print: ignore, printFile: ignore, warn: ignore, remark: ignore, remarkOnce: ignore };
+  const report = { ...lines, explain: String, progress: () => noProgress };
+  using notes = new Notes(report, { isPrivate: true, clock: systemClock });
+  const reasons = [notes.explain("a", new Error("database or disk is full")), new NoSpaceError("a", 1).message];
+  for (const reason of reasons) assertEquals(explainErrors([reason]), explainErrors(["no space left on device"]));
+});
 
 testWithoutSite("a mirror that ends during a large upload reports no failure", async (owner) => {
   const begun = Promise.withResolvers<void>();

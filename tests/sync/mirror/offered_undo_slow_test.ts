@@ -13,10 +13,10 @@ testWithoutSite("new files get no undo, and an undo that would delete some says 
   };
   assertEquals(await summaryOf(manyTexts("a", 3)), ["3 put, 0 deleted in the ring"]);
   assertEquals(await summaryOf({ "a/0.txt": "a", "a/1.txt": "b" }), [
-    "2 put, 0 deleted in the ring; to take this back: ring undo",
+    "2 put, 0 deleted in the ring; to undo this: ring undo",
   ]);
   assertEquals(await summaryOf({ "a/0.txt": "c", ...manyTexts("a/new", 9) }), [
-    "10 put, 0 deleted in the ring; to take this back, and delete 9 new files everywhere: ring undo",
+    "10 put, 0 deleted in the ring; to undo this, and delete 9 new files everywhere: ring undo",
   ]);
 });
 
@@ -59,5 +59,5 @@ testWithoutSite("a mirror with a key leaves the undo to the owner", async (owner
   owner.secretFile = owner.path("key");
   await owner.mirrorOnce("~/a --to ada/");
   owner.save({ "a/0.txt": "new", "a/1.txt": "newer" });
-  assertMatch(await owner.mirrorOnce("~/a"), /to take this back: ask the ring's owner to run ring undo \w+/);
+  assertMatch(await owner.mirrorOnce("~/a"), /to undo this: ask the ring's owner to run ring undo \w+/);
 });

@@ -25,10 +25,10 @@ testWithoutSite(
     saveOld(owner, good);
     await owner.mirrorOnce("~/a");
     owner.save(spoilt);
-    assert(!/older versions/.test(await owner.mirrorOnce("~/a")));
+    assert(!/older contents/.test(await owner.mirrorOnce("~/a")));
     await using mirror = await owner.mirror("~/a");
     saveOld(owner, good);
-    await mirror.says(/2 files have got the contents of older versions: "list.txt", "plan.txt"/);
+    await mirror.says(/2 files went back to older contents: "list.txt", "plan.txt"/);
     assertEquals(folderTexts(owner, "a"), { "plan.txt": "good plan", "list.txt": "good list" });
     const events = await eventually(async () =>
       (await owner.run("status")).output.match(/.*with older versions.*/g) ?? false
@@ -60,7 +60,7 @@ testWithoutSite(
       "list.txt": "good list",
       "deleted.txt": "deleted",
     });
-    assertMatch(mirrors.a.output, /2 files have got the contents of older versions/);
+    assertMatch(mirrors.a.output, /2 files went back to older contents/);
   },
 );
 
@@ -111,7 +111,7 @@ testWithoutSite("new contents with older dates, and one older content, are no ev
     await mirrors.pass(1000);
   }
   assertEquals(folderTexts(owner, "b"), { "plan.txt": "spoilt plan", "list.txt": "third list" });
-  assert(!/older versions|Conflict/.test(mirrors.a.output), mirrors.a.output);
+  assert(!/older contents|Conflict/.test(mirrors.a.output), mirrors.a.output);
 });
 
 Deno.test("the list keeps a revert out of the field that release 0.9.0 reads", () => {

@@ -98,7 +98,7 @@ testWithoutSite("new files are private while a private file is missing, and for 
   await mirrors.pass(10_000);
   owner.save({ "a/hr/salary": undefined, "a/pay": "200", "a/page": "6" });
   await mirrors.pass(10_000);
-  assertMatch(mirrors.a.output, /stored as private: "pay"; to open it: ring public pay/);
+  assertMatch(mirrors.a.output, /stored as private: "pay"; to make them public: ring public pay/);
   await mirrors.a.stop();
   await mirrors.a.start(mirrors.a.now);
   await mirrors.pass(25 * 60_000);

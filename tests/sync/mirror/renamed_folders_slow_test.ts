@@ -116,7 +116,7 @@ for (const fate of ["moved", "deleted"]) {
     owner.save({ "docs/a.txt": "a", "docs/sub/b.txt": "b" });
     await using mirror = await owner.mirror("~/docs --private");
     await (fate === "moved" ? move(owner, "docs/", "papers/") : owner.run("delete docs/ --yes"));
-    await mirror.says(/the folder docs\/ is gone in the ring/);
+    await mirror.says(/the folder docs\/ was moved or deleted in the ring/);
     owner.save({ "docs/c.txt": "c" });
     assertEquals(folderTexts(owner, "docs"), { "a.txt": "a", "sub/b.txt": "b", "c.txt": "c" });
     const [, id] = /To bring it back: ring undo (\w+)/.exec(mirror.output) ?? [];
@@ -217,7 +217,7 @@ testWithoutSite("a folder that is renamed here sends no file that was ignored or
   Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
   owner.save({ "a/old/other": "3" });
   for (const _ of ["start", "restart"]) {
-    assertMatch(await owner.mirrorOnce("~/a"), /Files in new\/ are not sent, as .ringignore left them out/);
+    assertMatch(await owner.mirrorOnce("~/a"), /Files in new\/ are not uploaded, as .ringignore left them out/);
     assertEquals(await owner.names(), ["new/sent", "old/other"]);
   }
   owner.save({ "a/.ringignore": "" });

@@ -32,7 +32,7 @@ testWithoutSite("ring status shows a mirror, its conflicts and its large deletio
   assertMatch(output, /found 1 conflict .*: docs\/plan.txt/);
   assertEquals(output.match(/^mirror /gm)?.length, 1);
   const [undo = "none"] = /ring undo \w+/.exec(output) ?? [];
-  assertMatch(mirror.output, new RegExp(`deleted in the ring; to take this back: ${undo}`));
+  assertMatch(mirror.output, new RegExp(`deleted in the ring; to undo this: ${undo}`));
   await mirror.interrupt();
   await owner.run(undo.slice("ring ".length));
   await untilStatus(owner, /^(?![^]*deleted 10 files)[^]*found 1 conflict/);

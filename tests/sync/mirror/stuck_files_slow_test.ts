@@ -31,7 +31,7 @@ testWithoutSite("stuck files are named until the user has decided about each", a
   {
     await using mirror = await owner.mirror("~/a");
     assertMatch(mirror.output, /equal with the ring, except for 4 that are stuck/);
-    for (const text of [/ignored on this machine: "videos\/"/, /Thumbs.db/, /links .* "link"/]) {
+    for (const text of [/ignored on this computer: "videos\/"/, /Thumbs.db/, /links .* "link"/]) {
       assertMatch(mirror.output, text);
     }
   }
@@ -56,10 +56,10 @@ testWithoutSite("a file that a program keeps writing is stuck until it is closed
     await eventually(() => {
       log.writeSync(new Uint8Array(1));
       skipped += 500;
-      return /app.log is not sent yet/.test(mirror.output);
+      return /app.log is not uploaded yet/.test(mirror.output);
     });
   }
-  await mirror.says(/not sent yet[^]*put app.log[^]*equal with the ring$/m);
+  await mirror.says(/not uploaded yet[^]*put app.log[^]*equal with the ring$/m);
 });
 
 testWithoutSite("a database that a program keeps writing is stuck only after an hour", async (owner) => {
@@ -72,12 +72,12 @@ testWithoutSite("a database that a program keeps writing is stuck only after an 
     database.exec("INSERT INTO rows VALUES (1)");
     log.writeSync(new Uint8Array(1));
     skipped += 500;
-    return /app.log is not sent yet/.test(mirror.output) && skipped > 20_000;
+    return /app.log is not uploaded yet/.test(mirror.output) && skipped > 20_000;
   });
-  assert(!/x\.db\S* is not sent yet/.test(mirror.output), mirror.output);
+  assert(!/x\.db\S* is not uploaded yet/.test(mirror.output), mirror.output);
   await eventually(() => {
     database.exec("INSERT INTO rows VALUES (1)");
     skipped += 3_600_000;
-    return /x\.db\S* is not sent yet/.test(mirror.output);
+    return /x\.db\S* is not uploaded yet/.test(mirror.output);
   });
 });

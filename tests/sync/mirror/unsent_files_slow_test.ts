@@ -108,7 +108,7 @@ for (const to of ["tax.old", "local/2026/tax"]) {
       for (const _ of ["running", "restarted"]) {
         await mirrors.pass(30_000);
         assertEquals(a.unsentNames, [`${to}/form`]);
-        assert(a.output.includes(`${to}/ is now only on this machine`), a.output);
+        assert(a.output.includes(`${to}/ is now only on this computer`), a.output);
         await a.stop();
         await a.start(0);
       }

@@ -2,6 +2,7 @@
 import { foldersOf, isWithin, quotePath, quoteText, topOf } from "../../../protocol/records/name.ts";
 import { deployDepthOf } from "../../../protocol/records/origin.ts";
 import type { StatusAnswer } from "../../../protocol/requests.ts";
+import { localAddressOf } from "../../../ring/address.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { namesText, shellWord } from "../../words.ts";
 import { findProgramData, type RingSurvey, type SitePlan, type SurveyedFile } from "./site_plan.ts";
@@ -26,17 +27,20 @@ export function* describeNeeds(
   { survey, status }: { readonly survey: RingSurvey; readonly status: Pick<StatusAnswer, "page" | "members"> },
 ): Generator<string> {
   const { site, isShown, copied } = plan;
-  if (status.page === undefined) yield "The ring's page gets a port of its own, which `ring login` names: log in again";
+  if (status.page === undefined) {
+    yield "The web UI gets a port of its own: run `ring login` to get its address and to log in again";
+  }
   const data = findProgramData(survey.files);
-  yield `WebDAV, restic, Terraform and uploads over HTTP need the page's address${
-    status.page === undefined ? "" : `, ${new URL(status.page).origin}`
-  }; S3 keeps its address`;
+  yield "WebDAV, restic, Terraform and uploads over HTTP need the address of the web UI" +
+    `${status.page === undefined ? "" : `, ${new URL(status.page).origin}`}; S3 keeps its address`;
   if (survey.keys.some(({ isLink }) => !isLink)) {
-    yield "People with a key need the page's address, too: their bookmarks of private files at the site's address get 404";
+    yield "People with a key need the address of the web UI, too: " +
+      "their bookmarks of private files at the site's address get 404";
   }
   if (data.length > 0) yield `restic or Terraform use these${namesText(data)}`;
   for (const { address } of status.members.filter(({ status }) => status === "dead")) {
-    yield `${address} is not running: update it before it starts. The folders of its domains are not known here`;
+    yield `${localAddressOf(address)} is not running: upgrade it before it starts. ` +
+      "The folders of its domains are not known here";
   }
   if (isShown) yield `At addresses without a domain, /${site} becomes /`;
   yield* describeDeploys(plan, survey);
@@ -47,8 +51,8 @@ export function* describeNeeds(
     } follows the move: save pages in its ${site}`;
   }
   if (copied.length > 0) {
-    yield "These keep their place in a mirror or a link, and visitors read a copy that does not follow later changes" +
-      namesText(copied.map(({ name }) => name));
+    yield "These files stay where they are, as a mirror or a share link uses them, and visitors read a copy that " +
+      `does not follow later changes${namesText(copied.map(({ name }) => name))}`;
   }
 }
 
@@ -59,7 +63,7 @@ function* describeDeploys({ site, moved, copied, published }: SitePlan, { files 
   }
   for (const { folder } of published) {
     if (!files.some((file) => isWithin(file.name, folder) && deployedFolderOf(file) === "")) continue;
-    yield `${quotePath(folder)} is outside the site's folder: deploy it by itself, with \`--to ${shellWord(folder)}\``;
+    yield `${quotePath(folder)} is outside the site folder: deploy it by itself, with \`--to ${shellWord(folder)}\``;
   }
   const moving = new Set(leaving);
   const closed = files.filter((file) =>
@@ -73,8 +77,8 @@ function* describeDeploys({ site, moved, copied, published }: SitePlan, { files 
   }
   const byHand = leaving.filter((file) => deployedFolderOf(file) === undefined).map(({ name }) => name);
   if (byHand.length === 0) return;
-  yield `No deploy has put ${filesText(byHand)}, which \`ring sync\` will delete unless your folder has them` +
-    namesText(byHand);
+  yield `No deploy has uploaded ${filesText(byHand)}, which \`ring sync\` will delete unless your folder has ` +
+    `them${namesText(byHand)}`;
 }
 
 function* describeKeys({ site, moved }: SitePlan, { keys }: RingSurvey): Generator<string> {
@@ -82,7 +86,7 @@ function* describeKeys({ site, moved }: SitePlan, { keys }: RingSurvey): Generat
     const left = places.filter((place) => place !== "" && moved.some(({ name }) => isWithin(name, place)));
     const after = left.map((place) => shellWord(site + place)).join(" ");
     if (isLink && left.length > 0) {
-      yield `The link ${quoteText(name)} loses the files that move: make a new one for ${after}`;
+      yield `The share link ${quoteText(name)} loses the files that move: make a new one for ${after}`;
     } else if (left.length > 0) {
       yield `The key ${quoteText(name)} loses the files that move: add it again, with ${after}`;
     } else if (!isLink && places.includes("")) {

@@ -216,29 +216,28 @@ function* findObstacles(
   const loose = files.filter((file) => isShown && topOf(file.name) === "" && isReadable(file)).map(({ name }) => name);
   if (loose.length > 0) {
     yield `${quoteText(site)} has the site already, so the public files at the top would lose their addresses. ` +
-      `Close them with ${typed("private", loose)}, move them with \`ring move\`, or ${otherName}`;
+      `Make them private with ${typed("private", loose)}, move them with \`ring move\`, or ${otherName}`;
   }
   const unread = files.filter(({ name, visitors }) =>
     visitors === "nobody" && (name === redirectsName || (name === headersName && !survey.headers.get("")?.hasPasswords))
   ).map(({ name }) => name);
   if (leaving.length > 0 && unread.length > 0) {
-    yield "The site's rules are private, and everybody could read them in the site's folder. " +
-      `Open them with ${typed("public", unread)}, or delete them`;
+    yield "The site's rules are private, and everybody could read them in the site folder. " +
+      `Make them public with ${typed("public", unread)}, or delete them`;
   }
   for (const { folder } of isShown ? published : []) {
     if (!files.some(({ name }) => `${name}/`.startsWith(site + folder))) continue;
     yield `${quotePath(folder)} and ${quoteText(site + folder)} would have the same address: ` +
-      `rename one with \`ring move\`, or type ${typed("private", [folder])}`;
+      `rename one with \`ring move\`, or run ${typed("private", [folder])}`;
   }
   const tooLong = leaving.map(({ name }) => name).filter((name) => nameError(site + name) !== undefined);
   if (tooLong.length > 0) {
     yield `These names would be too long, so shorten them with \`ring move\`${namesText(tooLong)}`;
   }
   if (2 * moved.length + copied.length + plan.emptyFolders.length + published.length + 5 > listedFilesMax) {
-    yield `To move in one step, the site must have fewer than ${
-      numberText(listedFilesMax / 2)
-    } files: close a large folder with ` +
-      "`ring private FOLDER/`, and publish it afterwards with `ring public FOLDER/`";
+    yield `To move in one step, the site must have fewer than ${numberText(listedFilesMax / 2)} files: ` +
+      "make a large folder private with `ring private FOLDER/`, " +
+      "and publish it afterwards with `ring public FOLDER/`";
   }
   yield* findOtherReaders(survey, plan);
   yield* findGainingKeys(survey, plan);
@@ -289,11 +288,13 @@ function* findOtherReaders(survey: RingSurvey, { site, moved, copied, published 
   }
   for (const [top, places] of Map.groupBy(outermost(closed), topOf)) {
     const user = published.find(({ folder }) => folder === top)?.user;
-    const choices = `Move it to another top folder with \`ring move\`, or open it with ${typed("public", places)}`;
+    const choices = "Move it to another top folder with `ring move`, " +
+      `or make it public with ${typed("public", places)}`;
     yield user === undefined
       ? `Everybody will read ${quoteText(top)}, but this is private${namesText(places)}. ${choices}`
-      : `${quoteText(top)} stays for ${user}, and can only be published as a whole, but this is private` +
-        `${namesText(places)}. ${choices}, or close all with ${typed("private", [top])}`;
+      : `${quoteText(top)} stays for ${user}, and can only be published as a whole, but this is ` +
+        `private${namesText(places)}. ${choices}, or make the whole folder private with ` +
+        typed("private", [top]);
   }
   if (differing.length === 0) return;
   yield `These would get other passwords${namesText(outermost(differing))}. ${
@@ -309,9 +310,9 @@ function* findGainingKeys({ keys }: RingSurvey, { site, moved, copied }: SitePla
     const reads = (name: string) => places.some((place) => isWithin(name, place));
     const gained = guarded.map(({ name }) => name).filter((name) => reads(site + name) && !reads(name));
     if (gained.length === 0) continue;
-    yield `The ${isLink ? "link" : "key"} ${quoteText(key)} would read these without their password${
-      namesText(gained)
-    }. ${isLink ? "End it on the ring's page" : `Type \`ring key remove ${key}\`, and add it again afterwards`}`;
+    yield `The ${isLink ? "share link" : "key"} ${quoteText(key)} would read these without their ` +
+      `password${namesText(gained)}. ` +
+      (isLink ? "Revoke it in the web UI" : `Run \`ring key remove ${key}\`, and add it again afterwards`);
   }
 }
 

@@ -14,6 +14,7 @@ import { isFromGuest } from "../../../protocol/records/guest_files.ts";
 import { folderAbove, isHeadersFile } from "../../../protocol/records/name.ts";
 import type { SiteAddress, StatusAnswer } from "../../../protocol/requests.ts";
 import { describeAbsence } from "../../../ring/abilities.ts";
+import { localAddressOf } from "../../../ring/address.ts";
 import { isLive } from "../../../ring/membership/member.ts";
 import { listMarkers } from "../../deploy/spared_files.ts";
 import { LocalError } from "../../local_error.ts";
@@ -40,12 +41,12 @@ export async function askDomains(remote: Remote, status: StatusAnswer): Promise<
   const answers = standings.map((standing) => {
     if ("status" in standing) return standing.status;
     throw new LocalError(
-      `Cannot ask ${standing.member.address} for its domains, so run this where all servers can be reached: ` +
-        standing.reason,
+      `Cannot ask ${localAddressOf(standing.member.address)} for its domains, so run this where all servers ` +
+        `can be reached: ${standing.reason}`,
     );
   });
   const asked = [status, ...answers].flatMap(({ address, keepsSite, sites = [] }) => {
-    if (!keepsSite) throw new LocalError(`${describeAbsence("keepsSite", address)}: update it`);
+    if (!keepsSite) throw new LocalError(`${describeAbsence("keepsSite", localAddressOf(address))}: upgrade it`);
     return sites.filter(({ folder }) => folder !== "");
   });
   const all = [...asked, ...known.flatMap(({ domains = [] }) => domains)];
@@ -67,9 +68,11 @@ export async function surveyRing(
   // The list of a mount names its keys again.
   const { keys = [] } = readers;
   for (const prefix of mounts) listed.push(await collectFiles(client.list(prefix, { readers })));
-  if (!readers.isKnown) throw new RingError("unavailable", "The server cannot say who reads the files now; try again");
+  if (!readers.isKnown) {
+    throw new RingError("unavailable", "The server cannot say who can read the files now; try again");
+  }
   if (readers.hasMoreKeys) {
-    throw new LocalError("There are too many keys and links to check: remove some that `ring key list` shows");
+    throw new LocalError("There are too many keys and share links to check: remove some that `ring key list` shows");
   }
   const files = listed.flat().map((record) => {
     const name = record.name.normalize();

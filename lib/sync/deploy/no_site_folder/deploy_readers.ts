@@ -74,9 +74,9 @@ export async function planReaders(
   const closed = findMissing({ files: found.files, records, isKept: () => false });
   if (closed.length > 0 && !canRewrite) {
     throw new LocalError(
-      `Nothing was synced, as files that the deploy keeps would lose their password${
-        namesText(closed.map(({ name }) => name))
-      }. Close them with \`ring private\` first, or update the servers`,
+      "Nothing was synced, as files that the deploy keeps would lose their " +
+        `password${namesText(closed.map(({ name }) => name))}. ` +
+        "Make them private with `ring private` first, or upgrade the servers",
     );
   }
   for (const { name } of closed) opened.delete(name.normalize());

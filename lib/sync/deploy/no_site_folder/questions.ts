@@ -14,8 +14,8 @@ import { findRenamed } from "./renamed_files.ts";
 export function confirmRenamed(renamed: ReadonlyMap<string, string>, notDone: "synced" | "published"): void {
   if (renamed.size === 0 || !declines(`Publish ${describeRenamed(renamed)}?`)) return;
   throw new LocalError(
-    `Nothing was ${notDone}. First close the new folder with \`ring private FOLDER/\`, or ` +
-      "correct its path in _headers or .ringprivate; or add --yes",
+    `Nothing was ${notDone}. First make the new folder private with \`ring private FOLDER/\`, or correct its ` +
+      "path in _headers or .ringprivate; or add --yes",
   );
 }
 

@@ -190,7 +190,10 @@ export class AsideFiles {
         (files) =>
           `${folder} keeps ${copiesMax} copies of a name, so the mirror has deleted the oldest copy of ${files}`,
       ),
-      ...line(givenUp, (files) => `The disk is short of room, so ${folder} no longer keeps its oldest ${files}`),
+      ...line(
+        givenUp,
+        (files) => `This computer is low on disk space, so ${folder} no longer keeps its oldest ${files}`,
+      ),
     ];
   }
 

@@ -240,5 +240,8 @@ export class ConflictCopies {
 }
 
 function noFreeName(name: string): LocalError {
-  return new LocalError(`Cannot keep both changes of ${name}: there is no free name beside it`);
+  return new LocalError(
+    `Cannot keep both changes of ${name}: there is no free name for a conflict copy. ` +
+      "Delete some of its conflict copies",
+  );
 }

@@ -11,7 +11,7 @@ const blockBytes = 4096;
 /** The error of a file that does not fit. `stuck_files.ts` tells the user about all of them at once. */
 export class NoSpaceError extends Error {
   constructor(readonly file: string, readonly neededBytes: number) {
-    super(`No room for ${file}`);
+    super(`Cannot get ${file}: no space left on this computer's disk`);
   }
 }
 

@@ -402,7 +402,7 @@ export class FolderChanges {
     const { name, record } = step;
     const here = contents.get(name);
     if (here === undefined || here.facts.size === 0) {
-      return notes.warn(`${name} is empty here, as after a power failure: it comes back from the ring`);
+      return notes.warn(`${name} is empty here, as after a power failure: the mirror downloads it again`);
     }
     const copy = await this.#copies.keepLocal(name, {
       source: tree.pathOf(name),

@@ -413,7 +413,7 @@ function nameFailure(error: unknown, name: string): unknown {
   const isRefused = isMissing(error) || /\(os error 22\)/.test(String(error));
   if (character === undefined || !isRefused) return error;
   return new LocalError(
-    `${name} stays only in the ring: this disk allows no ${character} in a name; rename it on another machine`,
+    `${name} stays only in the ring: this disk allows no ${character} in a name; rename it on another computer`,
   );
 }
 

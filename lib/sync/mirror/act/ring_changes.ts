@@ -226,7 +226,7 @@ export class RingChanges {
     if (rules === undefined) return false;
     this.#books.postpone(
       step.name,
-      new LocalError(`New files wait until the ring has ${rules}, which may protect them`),
+      new LocalError(`New files are not uploaded until the ring has ${rules}, which may protect them`),
     );
     return true;
   }
@@ -309,9 +309,7 @@ export class RingChanges {
       const putCount = done.filter(({ type }) => type === "put").length;
       const counts = `${numberText(putCount)} put, ${numberText(done.length - putCount)} deleted in the ring`;
       const also = addedCount === 0 ? "" : `, and delete ${countText(addedCount, "new file")} everywhere`;
-      const undo = done.some(isWorthUndo)
-        ? `; to take this back${also}: ${undoText(remote.commandId, this.#parts)}`
-        : "";
+      const undo = done.some(isWorthUndo) ? `; to undo this${also}: ${undoText(remote.commandId, this.#parts)}` : "";
       report.print(`${path}: ${counts}${undo}`);
     }
     await this.#reconsider(steps, failed);
@@ -341,8 +339,8 @@ export class RingChanges {
     const command = remote.commandId;
     notes.noteEvent({ type: "revert", name, count, ...optional("command", command) });
     report.warn(
-      `${numberText(count)} files have got the contents of older versions${namesText(names)}; ` +
-        `to take this back: ${undoText(command, this.#parts)}`,
+      `${numberText(count)} files went back to older contents${namesText(names)}; ` +
+        `to undo this: ${undoText(command, this.#parts)}`,
     );
   }
 

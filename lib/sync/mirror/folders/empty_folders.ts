@@ -271,14 +271,14 @@ async function mark(names: readonly string[], parts: MirrorParts): Promise<void>
       state.noteFolder(name, onlyHere);
       // A file of this name waits for its place. A change after its last try ends that wait.
       if (ring.changed.has(name)) parts.folder.noteChanged(name, parts.clock.now() + 1);
-      parts.notes.warn(`The empty folder ${name}/ stays only here: ${refusalTexts[error.kind] ?? error.message}`);
+      parts.notes.warn(`The empty folder ${name}/ is not uploaded: ${refusalTexts[error.kind] ?? error.message}`);
     }
   });
 }
 
 const refusalTexts: Partial<Record<RingError["kind"], string>> = {
   forbidden: "the key may not write it, or the server runs an older release",
-  conflict: "the ring has a file in its place",
+  conflict: "the ring has a file at that path",
 };
 
 /** Deletes the markers of some folders. Returns the names whose markers were deleted. */
@@ -300,7 +300,9 @@ async function unmark(names: readonly string[], parts: MirrorParts): Promise<rea
       if (!isRefusal(error)) throw error;
       // Otherwise somebody has changed the marker, which the ring reports.
       if (error.kind !== "conflict" && error.kind !== "notFound") {
-        return parts.notes.warn(`The folder ${name}/ stays in the ring: ${refusalTexts[error.kind] ?? error.message}`);
+        return parts.notes.warn(
+          `The folder ${name}/ is not deleted in the ring: ${refusalTexts[error.kind] ?? error.message}`,
+        );
       }
     }
     state.forgetFolder(name);

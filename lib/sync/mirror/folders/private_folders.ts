@@ -42,7 +42,7 @@ export async function closeLost(parts: MirrorParts): Promise<void> {
     ring.noteOwnChange();
     await sendAll(command, steps, { mode: "whole", report, status });
     report.warn(
-      `${name} is private again: the servers had lost that setting; to open it: ring public ${shellWord(name)}`,
+      `${name} is private again: the servers had lost that setting; to make it public: ring public ${shellWord(name)}`,
     );
   }
   state.noteFact("ringRestored", "");

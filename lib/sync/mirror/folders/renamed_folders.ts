@@ -273,9 +273,10 @@ export function assertPlaceExists({ path, place, tree, ring, state, selection, h
   const { what = "another program", command } = originOf(end);
   const folder = shellWord(path);
   throw new LocalError(
-    `Nothing is mirrored, as the folder ${prefix} is gone in the ring (${what}). ` +
+    `Nothing is mirrored, as the folder ${prefix} was moved or deleted in the ring (${what}). ` +
       (command === undefined ? "" : `To bring it back: ${undoText(command, { hasKey })}. `) +
-      `To follow it, delete ${path}/${internalFolder} and start again: ring mirror ${folder} --to NAME/` +
-      `${isPrivate ? " --private" : ""}. If it is to be deleted, delete the files here, too`,
+      `To mirror it at its new path, delete ${path}/${internalFolder} and start again: ` +
+      `ring mirror ${folder} --to NAME/${isPrivate ? " --private" : ""}. ` +
+      "If the deletion was intended, delete the files here, too",
   );
 }

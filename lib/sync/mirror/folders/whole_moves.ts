@@ -77,7 +77,8 @@ export function holdBackLacking(
   return steps.filter(({ name }) => {
     const renaming = held.values().find(({ from, to }) => name.startsWith(`${from}/`) || name.startsWith(`${to}/`));
     if (renaming === undefined) return true;
-    const text = `${renaming.from}/ is not renamed in the ring yet, as no live server has some of its files`;
+    const text = `${renaming.from}/ is not renamed in the ring yet, as no live server has some of its files: ` +
+      "start the server that is off";
     books.postpone(name, new LocalError(text));
     return false;
   });

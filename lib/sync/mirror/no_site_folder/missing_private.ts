@@ -80,9 +80,9 @@ export async function placesToClose(
   const [first] = places;
   if (first === undefined) return [];
   notes.warn(
-    `Something private is missing, and may have been renamed. So for an hour, new files are stored as private${
-      namesText(places)
-    }; to open it: ring public ${shellWord(first)}`,
+    "A private file or folder is missing, and may have been renamed. " +
+      `So for an hour, new files are stored as private${namesText(places)}; to make them public: ` +
+      `ring public ${shellWord(first)}`,
   );
   return places;
 }

@@ -342,9 +342,9 @@ export class Bookkeeping {
   withhold(name: string, past: "purged" | "deleted" | "ignored"): void {
     this.note(name, { progress: { type: "withheld" } });
     const reason = past === "ignored"
-      ? `Files in ${foldersOf(name)[0]}/ are not sent, as ${ignoreFileName} left them out before their folder was ` +
-        "renamed: write the new name into that line, or take it out to send them"
-      : `${name} is not sent, as it was ${past} in the ring: delete it, or save it again to send it`;
+      ? `Files in ${foldersOf(name)[0]}/ are not uploaded, as ${ignoreFileName} left them out before their ` +
+        "folder was renamed: write the new name into that line, or remove the line to upload them"
+      : `${name} is not uploaded, as it was ${past} in the ring: delete it here, or save it again to upload it`;
     this.#wait(name, reason);
   }
 

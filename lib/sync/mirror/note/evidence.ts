@@ -29,7 +29,7 @@ import { firstMerge, isSameFile } from "./state.ts";
 /** The evidence of each doubt, as a sentence about the folder. */
 const sentences: Readonly<Record<Doubt, string>> = {
   copy: "is a copy that may be incomplete",
-  cut: "was not written to its end, as after a power failure or an incomplete copy",
+  cut: "has empty or truncated files, as after a power failure or an incomplete copy",
   emptied: "is suddenly empty",
   noState: "has no state from an earlier run",
   rules: `has new rules in ${ignoreFileName}`,
@@ -184,7 +184,9 @@ export class Evidence {
       if (doubt === undefined) continue;
       const files = countText(group.length, ["file stays", "files stay"]);
       const names = namesText(group.map(({ name }) => name));
-      const advice = group.some(({ sha256 }) => sha256 === undefined) ? "; to delete them, use ring delete" : "";
+      const advice = group.some(({ sha256 }) => sha256 === undefined)
+        ? ". Missing files are downloaded again; to delete them, use ring delete"
+        : "";
       report.warn(`${path} ${sentences[doubt]}, so ${files} as in the ring${names}${advice}`);
     }
   }

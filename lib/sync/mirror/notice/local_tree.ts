@@ -31,9 +31,9 @@ export const obstacles = {
   folder: "a local folder has this name",
   link: "a local symbolic link has this name",
   belowLink: "a part of its path is a link or a file here",
-  otherDisk: "another disk is mounted at its place",
+  otherDisk: "another disk is mounted at its path",
   spelling: "this disk cannot tell its name from that of another file",
-  reserved: `${system.name} does not allow this name; rename it on another machine`,
+  reserved: `${system.name} does not allow this name; rename it on another computer`,
   twin: "two names here differ only by the encoding of an accent; rename one of them",
 } as const;
 

@@ -95,7 +95,8 @@ export class MirroredNames {
     const isKept = found === "" && this.#ignored !== "" && isInRepository(root);
     if (isKept) {
       this.#notes.warn(
-        `${ignoreFileName} is gone, perhaps through git, but its rules still apply. To end them, create an empty one`,
+        `${ignoreFileName} is gone, perhaps through git, but its rules still apply. ` +
+          `To remove them, create an empty ${ignoreFileName}`,
       );
     }
     const version = isKept ? this.#version || "kept" : found;

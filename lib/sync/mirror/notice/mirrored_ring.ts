@@ -135,6 +135,11 @@ export class MirroredRing {
     return this.#lacking;
   }
 
+  /** Whether a server that is off may have newer changes than {@linkcode lacking} shows. */
+  get isPartial(): boolean {
+    return this.#isPartial;
+  }
+
   /** Whether the ring has lost files that are not planned yet. */
   get hasLost(): boolean {
     return this.#lost.length > 0;
@@ -400,8 +405,8 @@ export class MirroredRing {
     if (lost.length === 0) return;
     state.noteFact("ringRestored", "true");
     this.#notes.warn(
-      `The ring lacks the last changes of ${countText(lost.length, "file")}, ` +
-        `as after the loss or the restore of a server, and gets them again${namesText(lost)}`,
+      `The ring lacks the last changes of ${countText(lost.length, "file")}, as after the loss or the restore ` +
+        `of a server, so the mirror uploads them again${namesText(lost)}`,
     );
     for (const name of lost) {
       const record = older.get(name);

@@ -42,7 +42,7 @@ export async function holdBackLasting(
 function heldText(records: readonly FileRecord[]): string {
   const bytes = records.reduce((sum, { size }) => sum + size, 0);
   const place = shellWord(commonName(records.map(({ name }) => name)) || "/");
-  return `Left ${countText(records.length, "deleted file")} of ${sizeText(bytes)} ` +
-    `in the ring, at ${place}: ${describeAbsence("keepsDeleted", "the server")}. ` +
-    "Update it; to delete anyway, use ring delete, or start the mirror with --yes; to get a file back, use ring get";
+  return `Left ${countText(records.length, "deleted file")} of ${sizeText(bytes)} in the ring, at ${place}: ` +
+    `${describeAbsence("keepsDeleted", "the server")}. Upgrade it; ` +
+    "to delete anyway, use ring delete, or start the mirror with --yes; to get a file back, use ring get";
 }

@@ -86,6 +86,9 @@ export async function reportRepositories(
     const isRefilled = () => ring.changed.keys().some((name) => name.startsWith(`${folder}/`) && ring.hasNew(name));
     if (to === undefined && effect !== "ends" && isRefilled()) return;
     const fate = to === undefined ? "were moved or deleted in the ring" : `have moved to ${to}`;
-    notes.warn(`${inside ? newName(repository, inside) : repository} stays behind, while the files beside it ${fate}`);
+    notes.warn(
+      `${inside ? newName(repository, inside) : repository} stays behind, as it is not mirrored, while the ` +
+        `files next to it ${fate}`,
+    );
   });
 }

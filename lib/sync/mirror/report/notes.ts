@@ -63,7 +63,7 @@ export class Notes {
   /** Prints why a file waits. The long advice of a full server is printed only for the first file. */
   reportWaiting(name: string, { text, error }: { readonly text: string; readonly error: unknown }): void {
     if (!(error instanceof NoSpaceError) || this.isRecent(text)) return this.warn(text);
-    if (this.isRecent(error.reason)) return this.warn(`No room for ${quoteText(name)} either`);
+    if (this.isRecent(error.reason)) return this.warn(`The ring has no disk space for ${quoteText(name)} either`);
     this.warn(text);
     this.#noted.set(error.reason, this.#clock.now());
   }
@@ -82,7 +82,10 @@ export class Notes {
   explain(name: string, error: unknown): string {
     // The error is from SQLite, which has the mirror's state. `node:sqlite` gives the reason as text.
     const isFull = error instanceof Error && /database or disk is full|disk I\/O error/.test(error.message);
-    if (isFull) return `Cannot save the state of the mirror: its disk is full, or has failed`;
+    if (isFull) {
+      return "Cannot save the state of the mirror: the disk with its folder is full, or has failed. " +
+        "Free some disk space on this computer";
+    }
     return this.#report.explain(localFailure(error, `mirror ${name}`));
   }
 
@@ -104,7 +107,7 @@ export class Notes {
   reportNotFetched(files: readonly LeftOut[]): void {
     for (const [reason, group] of Map.groupBy(files, ({ reason }) => reason)) {
       const why = reason === "ignored"
-        ? ", ignored on this machine"
+        ? ", ignored on this computer"
         : reason === "system"
         ? " of a system or an editor"
         : this.#reason;

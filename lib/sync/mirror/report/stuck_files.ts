@@ -58,7 +58,10 @@ export class StuckFiles {
     for (const [name, since] of this.#waitingSince) {
       if (folder.changedAt(name) - since < stuckMs) continue;
       if (folder.changedAt(name) - since < busyDatabaseMs && isSqlite(databaseOf(name), this.#parts)) continue;
-      found.set(name, `${name} is not sent yet, as a program keeps writing it: it goes at the next pause`);
+      found.set(
+        name,
+        `${name} is not uploaded yet, as a program keeps writing it: close that program, or wait until it pauses`,
+      );
     }
     this.busyCount = found.size;
     this.hasUndecided = false;
@@ -70,7 +73,7 @@ export class StuckFiles {
     }
     for (const reason of found.values()) notes.warn(reason);
     for (const name of this.#findLacking()) {
-      found.set(name, `No live server has the newest content of ${name}: start the server that is off`);
+      found.set(name, this.#explainLacking(name));
     }
     const needs = new Map<string, number>();
     for (const [name, reason] of this.#books.reasons()) {
@@ -100,6 +103,15 @@ export class StuckFiles {
     return names;
   }
 
+  /** The reason for a file whose content no live server has. It says if the folder has that content. */
+  #explainLacking(name: string): string {
+    const { ring, state, folder } = this.#parts;
+    const isHere = !ring.isPartial && !folder.changed.has(name) && state.find(name)?.stamp === ring.lacking.get(name);
+    return isHere
+      ? `${name} is up to date in this folder, but no live server has its content: start the server that is off`
+      : `No live server has the newest content of ${name}: start the server that is off`;
+  }
+
   /** Says how much space is missing for files that need these bytes, if that is news. Returns the reason for each. */
   #tellShortage(needs: ReadonlyMap<string, number>): string {
     const { writer, notes } = this.#parts;
@@ -110,10 +122,8 @@ export class StuckFiles {
     const isNews = missing > 0 && Math.abs(missing - this.#missingBytes) > this.#missingBytes * newsShare;
     if (isNews) this.#missingBytes = missing;
     const reason =
-      `no space left on device; about ${
-        sizeText(Number((this.#missingBytes || needed).toPrecision(2)))
-      } are missing. ` +
-      `Make room, or list in ${ignoreFileName} what this machine does not need`;
+      `no space left on device; about ${sizeText(Number((this.#missingBytes || needed).toPrecision(2)))} are ` +
+      `missing. Free some disk space on this computer, or list in ${ignoreFileName} what it does not need`;
     const others = needs.size > 1 ? ` and ${countText(needs.size - 1, ["other file", "other files"])}` : "";
     if (isNews) notes.warn(`Cannot get ${first}${others}: ${reason}`);
     return reason;
@@ -132,8 +142,9 @@ export class StuckFiles {
     const rule = isFolder ? selection.reasonForFolder(name) : selection.reasonForFile(name);
     if (rule === "mirror") {
       return {
-        reason: `${name}/ is left out, as it is a mirror itself. To keep it so, add /${name}/ to ${ignoreFileName}; ` +
-          `to mirror it here, end its mirror, and delete ${name}/${internalFolder}`,
+        reason: `${name}/ is left out, as it is a mirror itself. ` +
+          `To keep it so, add /${name}/ to ${ignoreFileName}; ` +
+          `to mirror it here, stop its mirror, and delete ${name}/${internalFolder}`,
       };
     }
     if (rule !== undefined && rule !== "unfinished") return "free";
@@ -141,18 +152,21 @@ export class StuckFiles {
     if (found.type === "twin") return { reason: `${name} is not mirrored: ${obstacles.twin}` };
     // Some programs, such as those of WSL, can make such a file.
     if (found.type === "reserved" && tree.list(parentOf(name)).some((one) => one.name === name)) {
-      return { reason: `${name} is not sent: ${system.name} does not allow this name; rename it` };
+      return { reason: `${name} is not uploaded: ${system.name} does not allow this name; rename it` };
     }
     if (rule === "unfinished" && found.type === "file") {
       const ageMs = Math.abs(clock.date() - found.facts.modified);
-      const reason = `${name} is not sent, as its name is that of an unfinished download. ${choiceFor(name)}`;
+      const reason = `${name} is not uploaded, as its name is that of an unfinished download. ${choiceFor(name)}`;
       return ageMs < stuckMs ? "undecided" : { reason };
     }
     // This throws while the folder cannot be read.
     if (found.type === "folder") tree.list(name);
     if (found.type !== "file") return "free";
     if (ring.isInBucket(name)) {
-      return { reason: `${name} is not sent: the ring has this folder in a bucket, which keeps no versions` };
+      return {
+        reason: `${name} is not uploaded: the ring has this folder in a bucket, which keeps no versions. ` +
+          "Upload it with `ring put`",
+      };
     }
     const invalid = nameError(ring.nameInRing(name));
     if (invalid !== undefined) return { reason: invalid };

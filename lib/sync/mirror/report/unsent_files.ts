@@ -79,16 +79,15 @@ export class UnsentFiles {
     this.report = names.length === 0 ? undefined : { count: names.length, names: named.map(fitText) };
     for (const place of hidden.keys()) {
       notes.warn(
-        `${place}/ is now only on this machine, as ${ignoreFileName} leaves out its new name. ` +
-          `To mirror it again, change the name or that line`,
+        `${place}/ is now only on this computer, as ${ignoreFileName} leaves out its new name. ` +
+          "To mirror it again, change the name or that line",
       );
     }
     if (covered.length === 0) return;
     notes.warn(
-      `${ignoreFileName} leaves out ${countText(covered.length, "file")} whose content is not in the ring yet` +
-        `${
-          namesText(covered.slice(0, namedMax), covered.length)
-        }. Before you delete them to make room, take the line out until they are sent`,
+      `${ignoreFileName} leaves out ${countText(covered.length, "file")} whose content is not in the ring ` +
+        `yet${namesText(covered.slice(0, namedMax), covered.length)}. ` +
+        "Before you delete them to free disk space, remove the line until they are uploaded",
     );
   }
 

@@ -8,7 +8,7 @@
 import type { RingClient } from "../../../client/client.ts";
 import { quotePath } from "../../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../../protocol/requests.ts";
-import type { Address } from "../../../ring/address.ts";
+import { type Address, localAddressOf } from "../../../ring/address.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { LocalError } from "../../local_error.ts";
 import type { MirrorState } from "../note/state.ts";
@@ -75,12 +75,11 @@ export async function checkRing(client: RingClient, check: RingCheck): Promise<"
     ? ": the server at this address has been replaced, or has lost its data"
     : address === undefined
     ? ""
-    : `: its server was ${address}`;
+    : `: its server was ${localAddressOf(address)}`;
   throw new LocalError(
     `Nothing is mirrored, as ${quotePath(path)} belongs to another ring than that of ` +
-      `${client.address}${former}. ` +
-      "To send all its files to this ring, close their private folders there with `ring private`, " +
-      "and start once with --new-ring",
+      `${localAddressOf(client.address)}${former}. To upload all its files to this ring, first run ` +
+      "`ring private` for each folder that must stay private, and then start once with --new-ring",
   );
 }
 

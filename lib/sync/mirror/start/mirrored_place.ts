@@ -95,7 +95,7 @@ export function assertSamePlace(
 ): void {
   if (before === undefined || before.prefix.normalize() === prefix.normalize()) return;
   throw new LocalError(
-    `${quotePath(folder)} is a mirror of ${before.prefix || "/"}: use another folder for ${prefix || "/"}`,
+    `${quotePath(folder)} is a mirror of ${before.prefix || "/"}: use another local folder for ${prefix || "/"}`,
   );
 }
 
@@ -205,5 +205,5 @@ async function hasPublicFiles(client: RingClient, prefix: string): Promise<boole
 /** The error of a private mirror whose folder has public files. */
 export function publicText(prefix: string): string {
   return `Nothing is uploaded, as everybody can read the folder ${prefix} of the ring. ` +
-    `To close it with all its files: ring private ${shellWord(prefix)}`;
+    `To make it private, with all its files: ring private ${shellWord(prefix)}`;
 }
