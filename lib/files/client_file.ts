@@ -109,7 +109,7 @@ export async function askRing(
   options?: NameOptions,
 ): Promise<Found> {
   const { answer, body, more } = await backend.request(ask, options);
-  const { status, error = "The ring did not answer whether this file exists" } = answer;
+  const { status, error = "The other servers did not answer whether this file exists; try again" } = answer;
   const record = recordIn(answer);
   if (status === 200 && record !== undefined && body !== undefined) {
     return { outcome: "found", record: more === undefined ? record : { ...record, more }, body };

@@ -7,7 +7,7 @@ import type { Files, NameOptions } from "./backend.ts";
 export const triesMax = 64;
 
 /** The error text for a write that has failed without a reason. */
-export const notWritten = "The ring has not confirmed this change";
+export const notWritten = "The ring has not confirmed this change; try again";
 
 /**
  * The next step of a conditional write: a request that names the stamp which it `replaces`, or the end without a write.

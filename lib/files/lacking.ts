@@ -16,7 +16,7 @@ import { nameForms } from "./file_request.ts";
 import { lastCharacter } from "./folder.ts";
 import { ResourceError } from "./problem.ts";
 
-const remedy = "Start that server; `ring status` has the other remedies";
+const remedy = "Start that server; if it is gone for good, see `ring status`";
 
 /** The reason to refuse a request that needs all names of a folder, or the absence of a name. */
 export const unknownNames: string =

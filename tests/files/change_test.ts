@@ -101,7 +101,8 @@ Deno.test("an undo leaves out files whose folder is in a bucket now", async () =
   Object.assign(backend, { folderOf: (name: string) => ({ hasRecords: !name.startsWith("films/") }) });
   const refused = await change(backend, files, { isInRing: true });
   assertEquals(refused, {
-    "films/a": '"films/a" is in a bucket, and cannot change together with files of the ring: change them one by one',
+    "films/a":
+      '"films/a" is in a bucket, and cannot change together with files of the ring: use a separate command for it',
   });
   assertEquals(namesIn(backend), "b");
 });

@@ -33,6 +33,12 @@ function open(files: Files, { item, record }: { item: string; record: FileRecord
   }
   const body = files.openBody(record.sha256);
   return body === undefined
-    ? { answer: { ...answer, status: 503, error: "Only a server that is off has this file; try again later" } }
+    ? {
+      answer: {
+        ...answer,
+        status: 503,
+        error: "Only a server that is off has this file; try again when that server is back",
+      },
+    }
     : { answer: { ...answer, status: 200, ...describeFile(record) }, body, more: record.more };
 }

@@ -28,17 +28,17 @@ function isSameMachine({ by: a }: Client, { by: b }: Client): boolean {
 
 /** The beginnings of such commands, each with its remedy. `$1` is the rest of the command. */
 const remedies: readonly (readonly [RegExp, string])[] = [
-  [/^key add (.*)/s, "To end that key, type `ring key remove $1`"],
-  [/^key remove (.*)/s, "To make that key again, with a new password, type `ring key add $1` with its folders"],
-  [/^site --off$/, "To have a site folder again, type `ring site FOLDER/`"],
-  [/^site .*/s, "To end the site folder, type `ring site --off`"],
-  [/^mount (.*)/s, "To remove that folder, type `ring unmount $1`"],
-  [/^unmount (.*)/s, "To bring that folder back, type `ring mount $1` with its bucket"],
-  [/^private (.*)/s, "To open it again, type `ring public $1`"],
-  [/^public (.*)/s, "To close it again, type `ring private $1`"],
+  [/^key add (.*)/s, "To revoke that key, run `ring key remove $1`"],
+  [/^key remove (.*)/s, "To create that key again, with a new password, run `ring key add $1` with its folders"],
+  [/^site --off$/, "To have a site folder again, run `ring site FOLDER/`"],
+  [/^site .*/s, "To turn the site folder off, run `ring site --off`"],
+  [/^mount (.*)/s, "To remove that folder, run `ring unmount $1`"],
+  [/^unmount (.*)/s, "To bring that folder back, run `ring mount $1` with its bucket"],
+  [/^private (.*)/s, "To make it public again, run `ring public $1`"],
+  [/^public (.*)/s, "To make it private again, run `ring private $1`"],
   [
     /^(?:forget|secret) .*/s,
-    "To bring a machine back, type `ring invite`, and there `ring join` or `ring server --join`",
+    "To bring a machine back, run `ring invite`, and there `ring join` or `ring server --join`",
   ],
 ];
 
@@ -46,8 +46,8 @@ const remedies: readonly (readonly [RegExp, string])[] = [
 export function lastCommandText(what: string): string {
   const remedy = remedies.filter(([pattern]) => pattern.test(what)).slice(0, 1).map((rule) => what.replace(...rule));
   return [
-    `The last command is "${what}", which no undo takes back, so nothing was changed`,
+    `The last command is "${what}", which cannot be undone, so nothing was changed`,
     ...remedy,
-    "For an earlier command, type `ring undo ID`: `ring log` shows the IDs",
+    "For an earlier command, run `ring undo ID`: `ring log` shows the IDs",
   ].join(". ");
 }

@@ -79,10 +79,10 @@ export class UndoPlanner {
     if (undo === "") return await this.#planOfLast({ by: client, computer: request.computer });
     const found = await this.#log.findByStart(undo);
     const [only, second] = found;
-    if (only === undefined) return refused(404, `There is no command ${undo}`);
+    if (only === undefined) return refused(404, `There is no command ${undo} in the log; \`ring log\` shows the IDs`);
     if (second === undefined) return await this.#planOf(only, { lost, key, isNamed: true });
     const ids = found.slice(0, 5).map(({ id }) => id).join(", ");
-    return refused(409, `Several commands begin with ${undo}: ${ids}`);
+    return refused(409, `Several commands begin with ${undo}: ${ids}. Give more of the ID`);
   }
 
   async #planOf(command: FoundCommand, options: PageOptions = {}): Promise<PlanAnswer> {
@@ -291,7 +291,7 @@ function howToTakeBack(what: string): string | undefined {
   if (kind.type === "purge") return "which cannot be undone; `ring log` shows the others";
   if (kind.type !== "private" && kind.type !== "public") return undefined;
   const opposite = kind.type === "private" ? "public" : "private";
-  return `which \`ring ${opposite} ${kind.names}\` takes back`;
+  return `which you can undo with \`ring ${opposite} ${kind.names}\``;
 }
 
 /** The error for a command whose first writes may be missing in the log. */

@@ -14,8 +14,8 @@ import { type Part, partsOfJpeg, partsOfPng, partsOfWebp } from "./metadata.ts";
 /** The refusal of a file whose GPS position cannot be left out. */
 export const keepsGps: Problem = {
   status: 403,
-  detail: "This link leaves out where photos were taken, and cannot do that for this file. " +
-    "Ask the person who has sent the link for it",
+  detail: "This share link removes GPS locations, and cannot do that for this file. " +
+    "Ask the sender of the link for the file",
 };
 
 /** Finds the metadata of each format. */

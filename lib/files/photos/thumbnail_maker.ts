@@ -137,7 +137,7 @@ export class ThumbnailMaker {
     worker.onerror = (event) => {
       // Otherwise the error would end the server.
       event.preventDefault();
-      log.warn(`Cannot make a small picture: ${event.message}`);
+      log.warn(`Cannot make a thumbnail: ${event.message}`);
       if (this.#running?.worker === worker) this.#endWorker();
     };
     const watch = setInterval(() => {
@@ -170,7 +170,7 @@ export class ThumbnailMaker {
 }
 
 function busy(): StatusError {
-  return new StatusError(503, "This server cannot make a small picture just now; try again");
+  return new StatusError(503, "This server cannot make a thumbnail just now; try again");
 }
 
 /** How much more memory the server may use, in bytes. */

@@ -145,7 +145,7 @@ export class SiteHeaders {
         reason = rule === undefined ? noPath : isTooMany ? tooManyPlaceholders : addField(rule, content);
         isFlaw = /^\W*basic[\W_]?auth/i.test(content);
         // The line may be a path without its slash.
-        if (!/^(?:[\w-]+\s*:|!\s*[\w-]+$)/.test(content)) lost ??= `line ${line} is no path`;
+        if (!/^(?:[\w-]+\s*:|!\s*[\w-]+$)/.test(content)) lost ??= `line ${line} is not a path`;
       }
       if (reason === undefined) continue;
       problems.push({

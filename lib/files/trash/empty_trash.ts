@@ -43,7 +43,10 @@ export async function emptyTrash(backend: Backend, request: EmptyRequest): Promi
   await forEachFile(request.upTo === undefined ? [] : purges, async ({ purged }) => {
     for (const { name, stamp } of purged) {
       if (failure !== undefined) return;
-      const { status, error = "The ring has not confirmed it" } = await markPurged(backend, { name, before: stamp });
+      const { status, error = "The ring has not confirmed the purge; try again" } = await markPurged(backend, {
+        name,
+        before: stamp,
+      });
       if (status >= 400) failure = { type: "ERROR", status, error };
     }
   });

@@ -225,5 +225,5 @@ export async function bytesIn(backend: Files, folder: string): Promise<number> {
 }
 
 function noSpace(): StatusError {
-  return new StatusError(507, "There is no room for more files: tell the person who sent you the link");
+  return new StatusError(507, "There is no space for more files: tell the person who sent you the link");
 }
