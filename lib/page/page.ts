@@ -40,6 +40,7 @@ import { startTheme } from "./shared/theme.ts";
 import { confirmStart } from "./shared/too_old.ts";
 import { Toast } from "./controls/toast.ts";
 import type { Uploads } from "./uploads/uploads.ts";
+import { localAddressOf } from "./servers/local_address.ts";
 
 /** How often parts that depend on the time are refreshed, in milliseconds. */
 const refreshMs = 1000;
@@ -404,7 +405,7 @@ function showWhere(): void {
   const { status, members, ownId } = ring;
   const site = status?.sites?.find(({ url }) => !isIp(new URL(url).hostname));
   const own = members.find(({ id }) => id === ownId);
-  const name = site === undefined ? own?.name ?? own?.address ?? "" : new URL(site.url).host;
+  const name = site === undefined ? own?.name ?? localAddressOf(own?.address ?? "") : new URL(site.url).host;
   const { certifiedUntil } = status ?? {};
   const until = certifiedUntil === undefined
     ? ""

@@ -149,6 +149,11 @@ Deno.test("describeCommands() offers Undo, except for undone commands and purges
   assertEquals(describeCommands([other], false)[0]?.undo, undefined);
 });
 
+Deno.test("describeChanges() names a forgotten hidden server by its address in its own network", () => {
+  const change: Change = { at: 0, id: "1", address: "192.168.1.10.c2f54653.hidden:4043", status: "dead" };
+  assertEquals(describeChanges([change], new Map()).map(({ text }) => text), ["192.168.1.10:4043 stopped answering"]);
+});
+
 Deno.test("describeChanges() groups servers that have changed at the same time", () => {
   const change = (at: number, id: string, status: Change["status"]): Change => ({
     at,

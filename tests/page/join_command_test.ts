@@ -7,6 +7,7 @@ Deno.test("joinCommand() gives the flags that another server of the ring takes",
     ["127.0.1.1:4043", "http", false, "--prev-port 4043"],
     ["127.0.1.1:4043", "http", true, "--prev-port 4043 --secret-file ring.secret"],
     ["127.0.0.9:4044", "http", false, "--prev-ip 127.0.0.9 --prev-port 4044"],
+    ["127.0.0.9.c2f54653.hidden:4044", "http", false, "--prev-ip 127.0.0.9 --prev-port 4044"],
     ["10.0.0.1:4043", "http", false, "--ip ITS_IP --prev-ip 10.0.0.1 --prev-port 4043 --insecure"],
     [
       ...["10.0.0.1:4043", "http", true] as const,

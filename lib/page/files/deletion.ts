@@ -55,7 +55,7 @@ export async function deleteFiles(
   }
   if (deleted === 0) return { text: `Already deleted: ${describeNames(names)}`, gone };
   const kept = loss === "" && bytes >= largeDeletionBytes
-    ? `. ${formatSize(bytes)} stay for Undo; Empty under Deleted files frees the disk space`
+    ? `. ${formatSize(bytes)} are kept for Undo. To free the disk space, click Empty under Deleted files`
     : "";
   const note = describeBundles(found);
   return { text: `${describeNames(names)} deleted from all servers${kept}${note && `. ${note}`}`, ...result };

@@ -41,7 +41,7 @@ interface Options {
 /** The question about a new folder that stays public against the rule. */
 const cannotClose = {
   text: "It cannot be made private from here. Everybody who knows the address of a new file there can read it.",
-  confirm: "Go on anyway",
+  confirm: "Continue anyway",
 };
 
 /** The question about a local folder with the name of a public one. */

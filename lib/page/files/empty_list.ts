@@ -7,7 +7,7 @@ const canDrop = matchMedia("(hover: hover)");
 /** The text for people who were asked for files. */
 export const forAdders = {
   title: "Add your files here",
-  text: "They go to the person who has sent you this link. The link does not show what was added.",
+  text: "They go to the sender of this link. The link does not show what was added.",
 };
 
 /** The text for a folder that may be private. */
@@ -29,7 +29,7 @@ export function describeEmpty(
   if (at !== undefined && earlier !== undefined) {
     return {
       title: `These files were in ${earlier} then`,
-      text: "Look back in All files to see them, or to bring them back.",
+      text: "To see or restore them, look back in All files.",
     };
   }
   if (at !== undefined) return { title: "There was nothing here then", text: "" };
@@ -42,13 +42,13 @@ export function describeEmpty(
     return { title: `All files were deleted ${emptied}`, text: "" };
   }
   if (name === site) {
-    const text = "Add a folder with an index.html, or type “ring sync site/”. Everybody can read what is here.";
+    const text = "Add a folder with an index.html, or run “ring sync site/”. Everybody can read what is here.";
     return { title: "Your site goes here", text };
   }
   const what = site === undefined ? "A picture, a folder, a whole website. " : "";
   const first = canDrop.matches ? "Drop your first files here" : "Add your first files";
   return {
     title: name === "" ? first : "This folder is empty",
-    text: `${what}Everything that you put on one server is on all of them a moment later.`,
+    text: `${what}Each file is copied to all servers within moments.`,
   };
 }

@@ -38,7 +38,7 @@ export async function askNewName(whole: string, status: OwnStatus | undefined): 
 async function askForEnding(name: string, old: string): Promise<string | undefined> {
   const [ending, newEnding] = [old, name].map((one) => /[^/](\.\d?[a-z][a-z\d]*)$/i.exec(one)?.[1]);
   if (ending === undefined || newEnding !== undefined) return name;
-  const text = "Without its ending, programs may not open the file.";
+  const text = "Without its extension, programs may not open the file.";
   const answer = await choose({ title: `Keep ${ending}?`, text, confirm: "Keep", other: "Remove" });
   return answer && (answer.isOther ? name : name + ending);
 }

@@ -154,7 +154,7 @@ export async function openSharing(
       unshare: {},
     };
     const answer = await call(action, { name, ...more[action] });
-    if ("error" in answer) return result.replaceChildren(`That has failed: ${answer.error}`);
+    if ("error" in answer) return result.replaceChildren(`Nothing was changed: ${answer.error}`);
     const done = answer.json;
     if ("link" in done) return showLink(label, done.url ?? done.link);
     result.replaceChildren(
@@ -334,7 +334,7 @@ function shareForm(
 
 /** @param choices `isOpen` if the files stay public */
 function describeGps({ isHidden, isOpen, canHide }: { isHidden: boolean; isOpen: boolean; canHide: boolean }) {
-  if (isHidden && isOpen) return "The files stay public: without the link, they have their places.";
+  if (isHidden && isOpen) return "The files stay public: without the link, they keep their GPS locations.";
   if (isHidden) return "Raw photos, documents and other files are then not sent. Your files stay as they are.";
   const fact = "Photos and videos from a phone show exactly where they were taken.";
   return canHide ? fact : `${fact} People who can change files always get it.`;
@@ -361,7 +361,7 @@ function describeRights(share: Share, { place, hasEnded }: { place: string; hasE
   if (!isNear && !(hasEnded && canOpen(share, place))) return undefined;
   if (hasEnded) return `no longer works, as ${rights[0]?.name} was deleted, or moved where the link cannot follow`;
   const { bytes, until } = share;
-  if (until !== undefined && until < Date.now()) return `has expired on ${formatMoment(until)}`;
+  if (until !== undefined && until < Date.now()) return `expired on ${formatMoment(until)}`;
   if (share.add !== undefined && share.read.length > 0) {
     rights.splice(0, 2, { verb: "can look at and add to", name: share.add[0] ?? "" });
   }
@@ -370,7 +370,7 @@ function describeRights(share: Share, { place, hasEnded }: { place: string; hasE
       `${verb} ${name === place ? "it" : name.slice(name.startsWith(place) ? place.length : 0) || "all files"}`
     ),
     ...(bytes === undefined ? [] : [`up to ${formatSize(bytes)}`]),
-    ...(share.hidesPlaces ? ["without places"] : []),
+    ...(share.hidesPlaces ? ["without GPS locations"] : []),
     ...(until === undefined ? [] : [`until ${formatMoment(until)}`]),
   ].join(", ");
 }

@@ -32,7 +32,7 @@ export async function askAboutTaken(bundles: readonly (readonly Move[])[]): Prom
     title: `Another ${lastPart(first.to)} is there already`,
     text: [
       "If you keep both, yours gets a number.",
-      ...bundles.length > 1 ? ["This counts for all that you chose."] : [],
+      ...bundles.length > 1 ? ["This applies to all that you chose."] : [],
       ...mayReplace && bundles.some(hasFolder) ? ["Folders are always kept."] : [],
     ].join(" "),
     confirm: "Keep both",

@@ -12,6 +12,7 @@ import { readJson } from "../read_json.ts";
 import { isGuest } from "../login/rights.ts";
 import type { Ring } from "../servers/ring.ts";
 import { serverName } from "../../status/state.ts";
+import { localAddressOf } from "../servers/local_address.ts";
 
 /** The numbers of files that one or more commands have changed. Each file counts once for a command. */
 export interface Tally {
@@ -272,7 +273,7 @@ export function describeChanges(changes: readonly MemberChange[], names: Readonl
     else gone.add(id);
     const what = full ? "full" : status === "joining" && isBack ? "back" : status;
     const group = groups.findLast((group) => group.what === what && at - group.at < togetherMs);
-    const name = names.get(id) ?? address;
+    const name = names.get(id) ?? localAddressOf(address);
     // Adds a server only once, as it may change several times, for example during a restart.
     if (group !== undefined) group.servers.add(name);
     else groups.push({ at, what, servers: new Set([name]) });
@@ -300,6 +301,6 @@ const changeWords: Record<string, readonly [text: string, tone: Deed["tone"], mo
   back: ["came back", "good", "and fetches what was missed"],
   alive: ["caught up", "good", "with every file"],
   dead: ["stopped answering", "bad", "the others go on"],
-  left: ["left the ring", "plain", "as somebody has wanted"],
+  left: ["left the ring", "plain", "on request"],
   full: ["ran out of disk space", "bad", "and takes no new files"],
 };

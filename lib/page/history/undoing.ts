@@ -104,9 +104,8 @@ export class Undoing {
       ...(moved === 0 ? [] : [`${countText(moved, "file")} moved back`]),
       ...(deleted === 0 ? [] : [`${countText(deleted, "file")} deleted`]),
       ...(kept === 0 ? [] : [
-        `${
-          kept === 1 ? names[0] : countText(kept, "file")
-        } could not be undone: changed since then, or the old version is gone`,
+        `${kept === 1 ? names[0] : countText(kept, "file")} could not be undone: ` +
+        "changed since then, or the older version is gone",
       ]),
     ];
     this.#onDone({

@@ -109,7 +109,7 @@ function itemOf(row: AccessRow, onEnd: (row: AccessRow, ending: Ending) => Promi
   const [{ title, facts }, ending] = [describeAccess(row), endings[row.kind]];
   const text = element("span", {}, element("b", {}, title), element("span", { class: "small soft" }, facts.join("; ")));
   if (ending === undefined) {
-    if (row.end) text.append(element("span", { class: "small soft" }, "To end it: ", element("code", {}, row.end)));
+    if (row.end) text.append(element("span", { class: "small soft" }, "To revoke it: ", element("code", {}, row.end)));
     return element("li", {}, text);
   }
   const button = element("button", { type: "button", "aria-label": `${ending.verb} ${nameOf(row)}` }, ending.verb);

@@ -7,7 +7,7 @@ import type { PageState } from "../../status/state.ts";
 import { senderQuery } from "./link.ts";
 
 /** The top of the page after the end of its login. */
-export const lostLogin: PageState = { tone: "warn", title: "Your login has ended", why: ["Log in again to go on."] };
+export const lostLogin: PageState = { tone: "warn", title: "You were logged out", why: ["Log in again to continue."] };
 
 /** A button to log in, or a menu to log out. */
 export class LoginMenu {

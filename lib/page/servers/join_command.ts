@@ -1,5 +1,6 @@
 /** The join command, which starts another server of the ring on any machine. */
 import { type Member, splitAddress } from "../../status/members.ts";
+import { localAddressOf } from "./local_address.ts";
 
 /** The default of `--ip` and `--prev-ip`. */
 const defaultIp = "127.0.1.1";
@@ -15,7 +16,7 @@ export function joinCommand({ address, web }: Member, { hasSecret = false, takes
   takesInvitations?: boolean | undefined;
 }): string {
   if (takesInvitations) return "ring server --join INVITATION";
-  const { host, port } = splitAddress(address);
+  const { host, port } = splitAddress(localAddressOf(address));
   const isNear = loopback.test(host);
   return [
     "ring server",

@@ -8,7 +8,7 @@ export function showLegend(): void {
     ["joining", "catches up"],
     ["full", "is full"],
     ["slow", "answers slowly"],
-    ["dead", "does not answer; its place is kept"],
+    ["dead", "does not answer, but is still a member"],
     ["left", "has left the ring on request"],
   ] as const;
   find("legend", HTMLElement).replaceChildren(

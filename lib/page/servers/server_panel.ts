@@ -12,6 +12,7 @@ import { ask } from "../controls/question.ts";
 import { showDisk } from "./servers_view.ts";
 import { formatMs, serverName, startCommand } from "../../status/state.ts";
 import { capitalize, formatDuration, formatSize } from "../../status/units.ts";
+import { localAddressOf } from "./local_address.ts";
 
 /** A clock counts as wrong if it differs by at least this time, in milliseconds. */
 const clockMs = 2000;
@@ -71,7 +72,7 @@ export class ServerPanel {
     return element(
       "div",
       { class: "buttons" },
-      ...(isOwn || href === undefined ? [] : [element("a", { class: "button", href }, icon("out"), "Open its page")]),
+      ...(isOwn || href === undefined ? [] : [element("a", { class: "button", href }, icon("out"), "Open its web UI")]),
       dismissal,
     );
   }
@@ -81,7 +82,7 @@ export class ServerPanel {
       isGone
         ? {
           title: `Forget ${name}?`,
-          text: "Do this only if it never comes back: the others stop keeping its place.",
+          text: "Do this only if it never comes back: the other servers stop waiting for it.",
           confirm: "Forget it",
         }
         : {
@@ -94,7 +95,7 @@ export class ServerPanel {
     const query = new URLSearchParams({ member: address });
     const action = isGone ? "forget" : "leave";
     const sent = await send(ringUrl(home, `${action}?${query}`), { method: "POST" });
-    if ("error" in sent) return this.#onDone(`That did not work: ${sent.error}`);
+    if ("error" in sent) return this.#onDone(`${name} was not removed: ${sent.error}`);
     this.#onDone(isGone ? `${name} is forgotten` : `${name} leaves the ring`);
     location.hash = "#/servers";
   }
@@ -113,7 +114,7 @@ function factsOf(server: ServerFacts): [string, string][] {
     ? "right"
     : `${formatDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead" : "behind"}`;
   return [
-    ["Address", address],
+    ["Address", localAddressOf(address)],
     ...known("Reached", server.way, (way) => way),
     ...known("State", server.holding, (holding) => holding),
     ...known("Files", files, (files) => files.toLocaleString("en")),
@@ -121,7 +122,7 @@ function factsOf(server: ServerFacts): [string, string][] {
     ...known("Older versions", pastBytes?.versions, formatSize),
     ...known("Log", pastBytes?.log, formatSize),
     ...known("Answers in", answerMs, formatMs),
-    ...known("Version", version, (version) => version),
+    ...known("Release", version, (version) => version),
     ...known("Clock", aheadMs, () => clock),
     ...known("Running for", uptimeSeconds, (seconds) => formatUptime(seconds)),
     ...known("Certificate valid to", certifiedUntil, (until) => new Date(until).toISOString().slice(0, 10)),
@@ -139,6 +140,6 @@ function formatUptime(seconds: number): string {
 }
 
 function startHelp(): HTMLElement[] {
-  const text = "To start it again, type this on its machine:";
+  const text = "To start it again, run this on its machine:";
   return [element("p", { class: "small soft" }, text), copyLine(startCommand)];
 }

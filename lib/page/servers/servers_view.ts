@@ -73,7 +73,7 @@ class ServerRow {
     // The page's own words for these states are about files, which the health knows better.
     const isReplaced = state === "joining" || (state === "alive" && !isOwn) || holding?.startsWith(state);
     const seen = !(holding && isReplaced) && describeServer(server);
-    const notes = [seen, state !== "dead" && holding, answer, server.way, isOld && `old version ${server.version}`];
+    const notes = [seen, state !== "dead" && holding, answer, server.way, isOld && `old release ${server.version}`];
     setText(this.#said, notes.filter(Boolean).join(" · "));
     showDisk(this.#disk, server);
   }

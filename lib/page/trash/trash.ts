@@ -136,7 +136,7 @@ class TrashDialog {
     if ("error" in plan) return `Not restored: ${plan.error}`;
     const [count, { opened, gains }] = [countText(plan.done.restored, "file"), plan.done];
     const text = [
-      ...name === this.#folder ? ["This also brings back the files that were sorted out on purpose."] : [],
+      ...name === this.#folder ? ["This also brings back the files that were deleted on purpose."] : [],
       ...opened ? [`Everybody can then read ${countText(opened, "file")}.`] : [],
       ...describeGains(gains).map((line) => `${line}.`),
     ].join(" ");
@@ -189,7 +189,9 @@ class TrashDialog {
       if ("error" in answer) error = `Not emptied: ${answer.error}`;
       [count, after] = "error" in answer ? [count, undefined] : [count + answer.json.purged, answer.json.next];
     }
-    const rest = count < this.#files.length ? ". The others stay, as their names have the past of another file" : "";
+    const rest = count < this.#files.length
+      ? ". The others stay, as their names also hold older versions of another file"
+      : "";
     return await this.#load(name) || error || `${countText(count, "file")} deleted for good${rest}`;
   }
 }

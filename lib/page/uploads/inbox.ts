@@ -22,7 +22,7 @@ export const inboxName = "ring-inbox";
 export function openInbox(folder: string): void {
   const register = () =>
     navigator.serviceWorker?.register(`${folder}inbox_worker.js`, { scope: `${folder}inbox` }).catch((error) =>
-      console.warn("The page is not in the share menu:", error.message)
+      console.warn("Cannot join the share menu:", error.message)
     );
   if (matchMedia("(display-mode: standalone)").matches) register();
   addEventListener("appinstalled", register);

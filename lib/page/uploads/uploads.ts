@@ -258,7 +258,7 @@ export class Uploads {
   /** The reason why a refused upload waits; `undefined` if it has failed. */
   async #findObstacle(status: number, count: number): Promise<string | undefined> {
     await this.#ring.loadStatus();
-    if (link === undefined) return status === 401 ? "Your login has ended: log in again" : undefined;
+    if (link === undefined) return status === 401 ? "You were logged out: log in again" : undefined;
     return count <= (status === 401 ? retriesMax.ended : retriesMax.forbidden)
       ? "The link is being checked"
       : undefined;
@@ -298,7 +298,7 @@ export class Uploads {
     choice.answer ??= whenFree().then(async () => {
       const answer = await choose({
         title: `Another ${lastPart(name)} is here already`,
-        text: "If you keep both, yours gets a number. This counts for all files that you chose.",
+        text: "If you keep both, yours gets a number. This applies to all files that you chose.",
         confirm: "Keep both",
         other: "Replace",
       });
@@ -350,7 +350,7 @@ export class Uploads {
     setText(
       this.#note,
       reason
-        ? `${reason}. The uploads wait, and go on by themselves.`
+        ? `${reason}. The uploads wait, and continue by themselves.`
         : `Keep this page open${this.#wakeLock ? "" : ", and the screen on"}.`,
     );
     setText(this.#close, left > 0 ? "Stop" : "Close");
