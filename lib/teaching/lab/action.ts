@@ -139,7 +139,7 @@ function actOnServer(world: World, server: Server, type: ServerAction): string |
       if (disk.isFull === (type === "fill")) return undefined;
       world.disturb({ stalls: true });
       disk.isFull = type === "fill";
-      return type === "fill" ? `You fill the disk of ${name}.` : `You make room on the disk of ${name}.`;
+      return type === "fill" ? `You fill the disk of ${name}.` : `You free space on the disk of ${name}.`;
     case "clock":
       world.disturb({ mistimes: true });
       server.wall.step(world.now, clockMs);

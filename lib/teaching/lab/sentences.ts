@@ -29,7 +29,7 @@ function describeMember(
   if (stateOf(before) === state) return undefined;
   switch (state) {
     case "full":
-      return { text: `${name} is full: it takes no files until there is room.`, tone: "bad" };
+      return { text: `${name} is full: it accepts no files until it has disk space.`, tone: "bad" };
     case "suspect":
       return { text: `${name} does not answer. The others ask it again.`, tone: "bad" };
     case "dead":
@@ -37,7 +37,7 @@ function describeMember(
     case "left":
       return { text: `${name} left the ring${closing(last, next, nameOf)}`, tone: "plain" };
     case "joining": {
-      const news = stateOf(before) === "full" ? "has room again" : "is back";
+      const news = stateOf(before) === "full" ? "has disk space again" : "is back";
       return { text: `${name} ${news}, and fetches what it has missed.`, tone: "good" };
     }
     case "alive":
@@ -62,7 +62,7 @@ function closing(
 }
 
 function describeRecovery(name: string, before: ReturnType<typeof stateOf>): string {
-  if (before === "full") return `${name} has room again, and every file.`;
+  if (before === "full") return `${name} has disk space again, and every file.`;
   if (before === "joining") return `${name} has every file now.`;
   return before === "suspect" ? `${name} answers again.` : `${name} is back.`;
 }

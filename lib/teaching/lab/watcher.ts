@@ -41,7 +41,7 @@ const answers: Readonly<Record<number, string>> = {
   412: "the file has changed",
   503: "refused",
   504: "the outcome is unknown",
-  507: "there is no room",
+  507: "there is no disk space",
 };
 
 /** An answer of a server to a client. */

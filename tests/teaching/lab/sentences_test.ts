@@ -31,8 +31,8 @@ Deno.test("neighbour() skips dead servers", () => {
 const full = { status: "joining", full: true } as const;
 
 const sentences: readonly [string, readonly Member[], readonly Member[], string][] = [
-  ["a full disk", changed(2, full), circle, "4045 is full: it takes no files until there is room."],
-  ["room again", circle, changed(2, full), "4045 has room again, and every file."],
+  ["a full disk", changed(2, full), circle, "4045 is full: it accepts no files until it has disk space."],
+  ["disk space again", circle, changed(2, full), "4045 has disk space again, and every file."],
   ["a death", changed(1, { status: "dead" }), circle, "4044 stopped answering; 4043 now checks 4045."],
   ["a departure", changed(0, { status: "left" }), circle, "4043 left the ring; 4045 now checks 4044."],
   ["doubt", changed(2, { status: "suspect" }), circle, "4045 does not answer. The others ask it again."],
