@@ -141,7 +141,7 @@ function* wrongChanges({ result, intent, person, before, after }: Evidence): Gen
 /** The files that the line with this beginning names: in quotes, or on lines of their own below it. */
 function namesAfter(text: string, start: string): string[] {
   const [, quoted = "", below = ""] = new RegExp(`${start} \\d+ files?:(.*)((?:\\n(?:ring: )?  .*)*)`).exec(text) ?? [];
-  return [...quoted.matchAll(/"([^"]+)"/g), ...below.matchAll(/ {2}(\S.*?)(?:, which was closed as .*)?$/gm)].map((
+  return [...quoted.matchAll(/"([^"]+)"/g), ...below.matchAll(/ {2}(\S.*?)(?:, which was protected as .*)?$/gm)].map((
     [, name = ""],
   ) => name);
 }

@@ -85,7 +85,7 @@ Deno.test({
       // Succeeds although the condition is outdated: the file has the wanted content already.
       const { stamp: second = "" } = await put(ada, "two", first);
       await bob.delete("a", { replaces: second });
-      await assertRejects(() => ada.delete("a", { replaces: second }), RingError, "gone already");
+      await assertRejects(() => ada.delete("a", { replaces: second }), RingError, "deleted already");
       await assertRejects(() => put(ada, "three", second), RingError, "has deleted it");
       // A large body is on the disk before its condition is checked.
       const large = new Uint8Array(100_000);

@@ -85,7 +85,7 @@ testAsOwner("a backup says that it lacks a key that is new", async (owner) => {
   await owner.run("put ~/a.txt");
   await owner.run("backup ~/backup");
   await owner.addKey({ name: "ben", read: ["docs/"], write: [] });
-  assertMatch(await outputOf(owner, "backup ~/backup"), /Keys and links are not in the backup/);
+  assertMatch(await outputOf(owner, "backup ~/backup"), /Keys and share links are not in the backup/);
 });
 
 testAsOwner("a mirror names a new repository, and not one that it has named before", async (owner) => {
@@ -103,7 +103,10 @@ for (const area of ["a", "renamed"]) {
     owner.save({ "site/a": undefined, [`site/${area}/_headers`]: rulesWith("new"), [`site/${area}/a.txt`]: "a" });
     await owner.run("sync ~/site/ --yes");
     if (area === "a") await owner.run("delete www/a/ --yes");
-    assertMatch(await outputOf(owner, `restore www/a/ --at ${earlier}`), /If a former member knows one/);
+    assertMatch(
+      await outputOf(owner, `restore www/a/ --at ${earlier}`),
+      /who knows them should no longer have access/,
+    );
   });
 }
 
@@ -117,7 +120,7 @@ for (const [users, warns] of [["bob:b ada:a", false], ["ada:a", true]] as const)
     await deploy({ "site/_headers": `${board}/a/*\n  Basic-Auth: ${users}\n  X-A: 1\n` });
     await deploy({ "site/_headers": board, "site/a": undefined });
     await deploy({ "site/_headers": `# new\n${board}`, "site/b/_headers": `# new\n${rulesWith("b")}` });
-    assertEquals((await outputOf(owner, `restore www/ --at ${earlier}`)).includes("former member"), warns);
+    assertEquals((await outputOf(owner, `restore www/ --at ${earlier}`)).includes("no longer have access"), warns);
   });
 }
 
@@ -172,6 +175,6 @@ for (const [to, outer] of [["old/", rulesWith("outer")], ["media/a/", ""]]) {
     owner.save({ "site/_headers": outer, "site/a/_headers": rulesWith("old"), "site/a/a.txt": "a" });
     for (const line of ["public media/", "sync ~/site/ --yes", `move www/a/ ${to}`]) await owner.run(line);
     const { output, exitCode } = await owner.run("undo");
-    assertEquals([output.includes("former member"), exitCode], [false, 0], output);
+    assertEquals([output.includes("no longer have access"), exitCode], [false, 0], output);
   });
 }

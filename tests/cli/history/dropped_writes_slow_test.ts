@@ -110,7 +110,7 @@ testAsOwner("a version under an earlier name comes back although the new name ha
 
 testAsOwner("an ID from before the ring gets no advice to restore", async (owner) => {
   const { message } = await assertRejects(() => owner.run(`undo ${commandId(Date.now() - 86_400_000)}`), Error);
-  assertMatch(message, /there is no command \w+$/);
+  assertMatch(message, /there is no command \w+ in the log; `ring log` shows the IDs$/);
 }, { onDisk: true });
 
 testAsOwner("a command offers no undo if the server refuses to plan it for good", async (owner) => {

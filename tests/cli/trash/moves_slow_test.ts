@@ -78,7 +78,7 @@ testWithoutSite("a restore keeps a moved file whose old name was purged", async 
   for (const line of ["move a b", "purge a", "gc"]) await owner.run(line);
   assertStringIncludes((await owner.run(`restore / --at ${time}`)).output, '"b" stays as it is');
   await askPage(owner, `POST restore?at=${time}`);
-  await assertRejects(() => owner.run(`restore b --at ${time}`), Error, "purged or dropped");
+  await assertRejects(() => owner.run(`restore b --at ${time}`), Error, "purged or have expired");
   assertEquals(await contents(owner), { b: "a", c: "c" });
 });
 

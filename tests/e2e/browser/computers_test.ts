@@ -26,7 +26,7 @@ Deno.test({
     await page.click("#question-confirm");
     await watched.waitForText("dialog.access [role=status]", "is still valid");
     await watched.waitForCount("dialog.access li", 0);
-    await watched.waitForText("#state h1", "Your login has ended");
+    await watched.waitForText("#state h1", "You were logged out");
     await page.waitForSelector("dialog.access [role=status]", { state: "visible" });
     await page.waitForSelector("#servers-list", { state: "hidden" });
     assertStringIncludes((await type("list")).stderr, "does not accept this computer");

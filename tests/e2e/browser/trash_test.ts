@@ -92,7 +92,7 @@ Deno.test({
       assertEquals(Deno.readTextFileSync(await (await download).path()), "scan");
 
       await page.click(".bin button:text-is('Restore all'):not(.primary)");
-      await watched.waitForText("#question-text", "sorted out");
+      await watched.waitForText("#question-text", "deleted on purpose");
       await page.keyboard.press("Escape");
       await page.click("[aria-label='Restore folder album/']");
       await watched.waitForText(".bin [role=status]", "2 files restored. 2 deleted files");

@@ -145,7 +145,7 @@ testOnMachine("a backup refuses to lose most files, to mix with others, and a ke
   await using empty = await startS3Ring();
   const lost = await run(machine, empty, "backup", "nas");
   assertEquals(lost.code, 1);
-  assertStringIncludes(lost.stderr, "The backup stays as it is: it is of a ring with other servers");
+  assertStringIncludes(lost.stderr, "The backup stays as it is: it belongs to a ring with other servers");
   assertEquals(await Deno.readTextFile(machine.path("nas/a")), "a");
   assertEquals((await run(machine, empty, "backup", "nas", "--yes")).code, 0);
   // A new build of a site, in which all files have other names.
@@ -195,7 +195,7 @@ testOnMachine("a damaged file is found, and the others come back", async (machin
   await Deno.writeTextFile(machine.path("nas/.ringbackup"), interrupted);
   const tested = await run(machine, ring, "restore", "/", "--from", "nas", "--dry-run");
   assertEquals(tested.code, 1);
-  assertStringIncludes(tested.stderr, 'Cannot restore "a": it was damaged or changed');
+  assertStringIncludes(tested.stderr, 'Cannot restore "a": its copy was damaged or changed');
   await using other = await startS3Ring();
   assertEquals((await run(machine, other, "restore", "/", "--from", "nas")).code, 1);
   assertEquals((await filesOf(other)).map(({ name }) => name), ["b"]);

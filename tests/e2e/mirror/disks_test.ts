@@ -63,7 +63,7 @@ testOnRing("purged files stay until a download needs their room", async (ring) =
   assertEquals(await a.run("cat .ring/replaced/*/purged.txt | wc -c"), "1800000\n");
   await putText(first, "new.txt", "new".repeat(600_000));
   await a.says(/got new\.txt/);
-  await a.says(/short of room, so a\/.ring\/replaced no longer keeps its oldest 1 file: "purged.txt"/);
+  await a.says(/low on disk space, so a\/.ring\/replaced no longer keeps its oldest 1 file: "purged.txt"/);
 }, await needsMounts(disks.small));
 
 testOnRing("after a power failure, damaged files come back from the ring", async (ring) => {
@@ -159,7 +159,7 @@ testOnRing("a mirror whose state has no room says so", async (ring) => {
   await using a = await MirroredFolder.start(machine, "a", { server: first, wrapper: mounts.wrapper });
   await a.isEqual();
   await a.run("echo 1 > ../disk/.one; cat /dev/zero > .full || :; mv .one one.txt");
-  await a.says(/its disk is full/);
+  await a.says(/the disk with its folder is full/);
   await a.run("rm .full");
   await a.says(/is full[^]*equal with the ring/);
   assert(!a.output.includes("internal error"), a.output);

@@ -31,7 +31,7 @@ testOnRing("what is saved in a folder comes to the others, and to the ring", asy
   assertMatch(again.stderr, /Another ring mirror uses "a"/);
   assertEquals([again.code, await a.stop(), await b.stop("SIGTERM")], [1, 0, 0]);
   const other = await machine.run(["mirror", "a", "--from", "deep/", ...first.clientFlags]);
-  assertMatch(other.stderr, /"a" is a mirror of \/: use another folder for deep\//);
+  assertMatch(other.stderr, /"a" is a mirror of \/: use another local folder for deep\//);
 });
 
 testOnRing("of two changes at the same time the newer one wins, and both people are told", async (ring) => {

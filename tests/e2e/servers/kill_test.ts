@@ -55,7 +55,7 @@ testOnMachine("a PUT whose server dies before it answers may have succeeded", as
   first.kill("SIGKILL");
   const { code, stderr } = await answer;
   assertEquals(code, 1);
-  assertMatch(stderr, /^ring: Cannot put "a" at \S+: .*; it may have been done or not\n$/);
+  assertMatch(stderr, /^ring: Cannot put "a" at \S+: .*; the outcome is unknown, so check it or try again\n$/);
   second.kill("SIGCONT");
   await waitForRing([second], { withinMs: closeMsMax });
 });

@@ -256,7 +256,7 @@ async function endLogin(
   await tab.waitUntil(`text("#files").includes("This folder is empty")`);
   const release = await tab.holdUpload(photo);
   for (const { id } of (await ask("logins.json")).logins) await ask(`end-login?id=${id}`, "POST");
-  await tab.waitUntil(`document.body.innerText.includes("Your login has ended") && all("#who[hidden]").length`);
+  await tab.waitUntil(`document.body.innerText.includes("You were logged out") && all("#who[hidden]").length`);
   await release();
   await tab.waitUntil(`text("#uploads-note").includes("log in again")`);
   await tab.shoot("ended");

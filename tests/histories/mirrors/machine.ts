@@ -133,7 +133,9 @@ export class Machine implements Host {
 
   get #claimedWait(): Exception | undefined {
     if (this.output.includes("Nothing is uploaded")) return "openedFolder";
-    return this.#mirror?.report?.stuck.some(({ reason }) => /gone in the ring/.test(reason)) ? "goneFolder" : undefined;
+    return this.#mirror?.report?.stuck.some(({ reason }) => /was moved or deleted in the ring \(/.test(reason))
+      ? "goneFolder"
+      : undefined;
   }
 
   /** Whether its mirror has reported that nothing is left to do. */

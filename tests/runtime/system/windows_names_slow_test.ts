@@ -22,7 +22,7 @@ testWithoutSite("a mirror on Windows names each file that it cannot get or send"
   for (const name of ["12:30.txt", "end./a.txt"]) {
     assertMatch(output, new RegExp(`${name} stays only in the ring: .* does not allow this name`));
   }
-  for (const name of ["aux.c", "why."]) assertMatch(output, new RegExp(`${name} is not sent`));
+  for (const name of ["aux.c", "why."]) assertMatch(output, new RegExp(`${name} is not uploaded`));
   assertEquals(await owner.names(), ["12:30.txt", "end./a.txt", "plain.txt"]);
 });
 

@@ -105,7 +105,7 @@ testAsOwner("another top folder is published by name, and keeps its address", as
   await assertRejects(() => owner.set("public media/"), Error, '"media/.env" may be a secret');
   await atPage(owner, "DELETE /media/.env");
   await owner.set("private media/inner/");
-  await assertRejects(() => owner.set("public media/"), Error, '"media/inner/b.txt" is private by a mark');
+  await assertRejects(() => owner.set("public media/"), Error, '"media/inner/b.txt" was made private');
   await atPage(owner, "DELETE /media/inner/b.txt");
   await owner.set("public media/");
   assertEquals(await statusesOf(owner, "/media/a.txt"), [200]);
@@ -118,7 +118,7 @@ testAsOwner("another top folder is published by name, and keeps its address", as
   await owner.set("private media/");
   assertEquals(await statusesOf(owner, "/media/b.txt"), [404]);
   await fill(owner, { [`backups/keys/${"0".repeat(64)}`]: "key" });
-  await assertRejects(() => owner.set("public backups/"), Error, "the data of a program");
+  await assertRejects(() => owner.set("public backups/"), Error, "the data of restic or Terraform");
 });
 
 testAsOwner(
@@ -200,7 +200,7 @@ testWithoutSite("no undo or restore takes the site back to before its folder", a
     await client.change([...moved, ...linesOfPrivacy({ isPrivate: true, site: "www/" })]);
   });
   for (const line of [`undo ${context.commandId}`, `undo ${first}`, `restore / --at ${before}`]) {
-    await assertRejects(() => owner.run(line), Error, "became the site's folder");
+    await assertRejects(() => owner.run(line), Error, "became the site folder");
   }
   await owner.run(`undo ${other}`);
   assertEquals([await owner.names(), await statusesOf(owner, "/")], [["www/index.html"], [200]]);

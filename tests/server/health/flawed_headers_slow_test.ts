@@ -100,7 +100,7 @@ for (const [flaw, text] of Object.entries(flaws)) {
     assertEquals(exitCode, 1);
     assertMatch(output, /A mistake in _headers locks visitors out[^]*www\/_headers/);
     assertNotMatch(output, /All is well|--dismiss|ada:pw/);
-    const refusal = /would lose its password: a mistake in www\/_headers closes its folder/;
+    const refusal = /would lose its password: a mistake in www\/_headers locks visitors out of its folder/;
     for (const line of ["sync ~/site/ --yes", "delete www/_headers"]) assertMatch(await attempt(owner, line), refusal);
     for (const body of ["/*\n  X-A: 1", "# Basic-Auth: ada:pw", "/members/*\n  ! Basic-Auth"]) {
       assertMatch((await atPage(owner, "PUT /www/_headers", { body })).text, refusal, body);
