@@ -364,7 +364,7 @@ export function stuckMirror(mirror: ListedMirror): Words {
     title: `The mirror on ${nameMirror(mirror)} cannot transfer ${countText(mirror.stuckCount, "file")}`,
     risk: `${
       explainErrors(mirror.stuck.map(({ name, reason }) => reason.replaceAll(name, "")))
-    }The folder and the ring differ.`,
+    }These files are not synced.`,
     steps: ["`ring status` lists the files and the reasons, in the lines that begin with `stuck`"],
   };
 }

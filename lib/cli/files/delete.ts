@@ -1,6 +1,6 @@
 /** `ring delete`: deletes files, or all files in a folder of the ring. */
 import type { RingClient } from "../../client/client.ts";
-import { NoSpaceError, RingError } from "../../client/ring_error.ts";
+import { RingError } from "../../client/ring_error.ts";
 import { isHashedName } from "../../protocol/records/hashed_name.ts";
 import { isFolderName, quoteText } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
@@ -141,8 +141,8 @@ const fullText =
 
 /** Whether a change has failed because the servers have no space for it. */
 export function lacksSpace(error: Pick<Error, "message">): boolean {
-  // A `RefusedError` or a `Failure` has only the message. Servers keep these words, as older clients match them.
-  return error instanceof NoSpaceError || /\bno room left\b/.test(error.message);
+  // Status 507 also stands for a lost content. Servers keep these words, as older clients match them, too.
+  return /\bno room left\b/.test(error.message);
 }
 
 /**

@@ -129,7 +129,7 @@ async function showUndo(context: CommandContext, client: RingClient, change: Cha
   }
   const files = countText(lost.length, "file");
   context.warn(
-    `There was no disk space to keep the older versions of ${files}, so undo cannot restore them${namesText(lost)}`,
+    `This server lacks the older versions of ${files}, so undo cannot restore them${namesText(lost)}`,
   );
   const command = deploy?.isSite
     ? restoreCommandOf({ id: commandId, folder: deploy.folder })

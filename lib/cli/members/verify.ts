@@ -84,7 +84,9 @@ function closingLines(
   const problems = health?.problems.filter(({ kind }) => kind !== "unknown") ?? [];
   if (health !== undefined && problems.length > 0) return ["", ...verdictLines({ ...health, problems })];
   if (!hasPassed) return [];
-  const equal = count === 1 ? "This is the only server of its ring." : `All ${count} servers have the same files.`;
+  const equal = count === 1
+    ? "This is the only server of its ring."
+    : `${count === 2 ? "Both" : `All ${count}`} servers have the same files.`;
   return [...health?.problems.length === 0 ? verdictLines(health) : [], equal];
 }
 

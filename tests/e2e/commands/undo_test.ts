@@ -150,7 +150,7 @@ testOnMachine("a command says what an undo could not bring back", async (machine
   const synced = await server.runClient(["--sync", "site", "--to", "site/"]);
   assertMatch(
     synced.stderr,
-    /^ring: There was no disk space to keep the older versions of \d files, so undo cannot restore them: "site/,
+    /^ring: This server lacks the older versions of \d files, so undo cannot restore them: "site/,
   );
   assertMatch(synced.stdout, /\nto undo the rest: ring undo \w{10}\n/);
   // Everything else can still be undone, and the files can be deleted and come back.
