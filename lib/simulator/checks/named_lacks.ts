@@ -105,6 +105,9 @@ export class NamedLacks {
       }
     }
     this.#noteEvents(account, { process, message, effects });
+    // A search has found a file of the site that no list had: the server has missed a write, and lists the site again.
+    const listsSiteAgain = effects.some((effect) => effect.type === "digest" && effect.range !== undefined);
+    if (input.type === "looked" && listsSiteAgain) account.listed.clear();
     for (const effect of effects) {
       if (effect.type !== "send" || effect.message.type !== "COMPARE" || effect.message.within !== undefined) continue;
       const { to: source, after, sequence, member } = effect.message;
