@@ -1,20 +1,27 @@
 /** The format of the file that has the last deploy of each folder. */
 import { nameBytesMax } from "../../ring/file_record.ts";
 import { emptyOr, listOf, objectOf, oneOf, readStamp, textUpTo } from "../field.ts";
-import type { Deploy } from "../requests.ts";
+import type { Replaceable } from "../requests.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 
 /** How many folders the file has at most. */
 export const foldersMax = 200;
 
-/** Reads the file. In each entry, `since` is the stamp of the file that the deploy has replaced. */
+/** The last deploy of a folder. */
+export interface LastDeploy {
+  readonly folder: string;
+  /** The stamp of the file that the deploy has replaced. */
+  readonly since: Replaceable;
+}
+
+/** Reads the file. */
 const readDeploys = objectOf({
   version: oneOf([1]),
   deploys: listOf(objectOf({ folder: textUpTo(nameBytesMax), since: emptyOr(readStamp) }), foldersMax),
 });
 
 /** The deploys in the text of the file, the last one first. A damaged file, or one of a later release, has none. */
-export function decodeDeploys(text: string): readonly Required<Deploy>[] {
+export function decodeDeploys(text: string): readonly LastDeploy[] {
   try {
     return readDeploys(JSON.parse(text), "the last deploys").deploys;
   } catch (error) {

@@ -40,6 +40,9 @@ import { inCommand } from "./history_messages.ts";
 import { readPatch } from "./piece_messages.ts";
 import { ProtocolError } from "./protocol_error.ts";
 
+/** How many `places` a deploy can name. */
+export const deployPlacesMax = 16;
+
 /** A deploy: a change that makes a folder of the ring equal to a local one. */
 export type Deploy = ReturnType<typeof readDeploy>;
 const readDeploy = objectOf({
@@ -50,6 +53,8 @@ const readDeploy = objectOf({
    * `deployed` in the STATUS from before the client has compared the folder. A later deploy of it refuses the change.
    */
   since: emptyOr(readStamp),
+  /** The folders or files in `folder` that it changes, as in a move. Older servers take all of `folder` for changed. */
+  places: listOf(textUpTo(nameBytesMax), deployPlacesMax),
 });
 
 /** Reads the size of the list of a change. */

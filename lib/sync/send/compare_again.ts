@@ -4,6 +4,7 @@
 import { ChangedError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import type { Deploy, StatusAnswer } from "../../protocol/requests.ts";
+import { deployPlacesMax } from "../../protocol/wire/file_messages.ts";
 import { commonName } from "../places.ts";
 import type { Report } from "../report.ts";
 import { namesText } from "../words.ts";
@@ -33,6 +34,8 @@ export async function compareAndChange<Result>(report: Report, change: () => Pro
  */
 export function deployOf({ deployed }: StatusAnswer, names: readonly string[]): Deploy | undefined {
   if (!names.some((name) => name.endsWith("/"))) return undefined;
-  const folder = commonName(names.map((name) => name === "/" ? "" : name));
-  return { folder, ...optional("since", deployed) };
+  const places = names.map((name) => name === "/" ? "" : name);
+  // A move from `a/` to `b/` changes only these two, although their common folder is the whole ring.
+  const hasPlaces = places.length > 1 && places.length <= deployPlacesMax;
+  return { folder: commonName(places), ...optional("since", deployed), ...(hasPlaces && { places }) };
 }

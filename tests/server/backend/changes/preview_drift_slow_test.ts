@@ -1,5 +1,5 @@
 /** A preview shows the site that was built, or says that it is outdated. */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../../../lib/client/client.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../../../cli/owner.ts";
 import { ask, type HttpAnswer } from "../../../web/exchange.ts";
@@ -33,6 +33,27 @@ function deploy(owner: Owner, files: Parameters<Owner["save"]>[0]): Promise<unkn
 }
 
 type Changes = Readonly<Record<string, (owner: Owner) => Promise<unknown>>>;
+
+for (
+  const [line, isPublished] of [
+    ["move D/ E/", true],
+    ["delete D/ F/", true],
+    ["move D/ www/D/", false],
+    ["delete D/ www/img/", false],
+  ] as const
+) {
+  testAsOwner(`after ${line}, a preview ${isPublished ? "can" : "cannot"} be published`, async (owner) => {
+    owner.save({ "D/a": "a", "F/b": "b", "site/index.html": "live", "site/img/a.svg": "logo" });
+    await owner.run("put ~/D ~/F");
+    await owner.run("sync ~/site/");
+    owner.save({ "site/index.html": "next" });
+    const id = (await owner.run("sync ~/site/ --preview")).json?.id;
+    await owner.run(line);
+    if (isPublished) await owner.run(`publish ${id}`);
+    else await assertRejects(() => owner.run(`publish ${id}`), Error, "since the preview was made");
+    assertEquals((await get(owner, "/")).text, isPublished ? "next" : "live");
+  });
+}
 
 const outdating: Changes = {
   "a deploy of another style": (owner) => deploy(owner, { "site/a.css": "other" }),
