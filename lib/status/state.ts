@@ -120,8 +120,10 @@ export function describeState(facts: RingFacts): PageState {
   const title = `${live.length} of ${countText(members.length, "server")} answer${live.length === 1 ? "s" : ""}`;
   const why = [`${nameAll(silent)} ${silent.length === 1 ? "does" : "do"} not answer.`];
   if (silent.length > 1 && silent.length * 2 >= members.length) {
-    const told = worst && { why: [`${worst.title}. `, ...worst.why], names: worst.names, more: [worst, ...more] };
-    return { tone: "alarm", title, why, steps: alarmSteps, ...told };
+    const told = worst
+      ? { why: [`${worst.title}. `, ...worst.why], names: worst.names, more: [worst, ...more] }
+      : { why };
+    return { tone: "alarm", title, steps: alarmSteps, ...told };
   }
   if (worst !== undefined && (past === undefined || worst.tone === "warn")) return { ...worst, more };
   if (silent.length > 0) return { tone: "warn", title, why, links: [{ href: "#/servers", text: "See the servers" }] };

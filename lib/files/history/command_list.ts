@@ -47,7 +47,7 @@ export class CommandList {
     const { command: id = "", by, computer, login, what } = originOf(record);
     const time = stampMillis(record.stamp);
     const index = this.list.findIndex((command) => command.id === id && (id !== "" || mayHaveWritten(command, time)));
-    const known = this.list[index];
+    const known = index === -1 ? undefined : this.list[index];
     const isListed = known !== undefined || this.list.length < this.#max;
     this.#unlisted = isListed ? 0 : this.#unlisted + 1;
     if (!isListed) return false;
