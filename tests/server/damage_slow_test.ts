@@ -1,6 +1,6 @@
 /** Files that are damaged on a server's disk are repaired from the other servers. */
 import { assert, assertEquals } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import type { RunningServer } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
 import { Random } from "../../lib/simulator/random.ts";
@@ -224,7 +224,7 @@ async function startAt(address: string, directory: string): Promise<RunningServe
 /** Destroys the root page of the records. */
 function damageRecords(directory: string): void {
   const path = `${directory}/ring.db`;
-  const database = new DatabaseSync(path);
+  const database = openSqlite(path);
   const root = database.prepare("SELECT rootpage FROM sqlite_schema WHERE name = 'records'").get();
   database.close();
   const bytes = Deno.readFileSync(path);
@@ -290,7 +290,7 @@ async function change(
   const directory = directoryOf(ring);
   await ring.server().stop();
   {
-    using database = new DatabaseSync(`${directory}/ring.db`);
+    using database = openSqlite(`${directory}/ring.db`);
     assertEquals(Number(database.prepare(statement).run(...values).changes), 1);
   }
   ring.servers[0] = await startServer({ ip, port: 0, dataDirectory: () => directory, scrubIntervalMs });

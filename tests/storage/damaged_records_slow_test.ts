@@ -1,7 +1,7 @@
 /** Records, totals and bodies that were damaged or changed outside the store. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import type { FileRecord } from "../../lib/ring/file_record.ts";
 import { RecordTable } from "../../lib/storage/database/record_table.ts";
 import { sortKeyOf } from "../../lib/storage/store_rules.ts";
@@ -25,7 +25,7 @@ function flipByte(path: string, at: number): void {
 }
 
 function change(directory: string, statement: string): void {
-  const database = new DatabaseSync(`${directory}/ring.db`);
+  const database = openSqlite(`${directory}/ring.db`);
   database.exec(statement);
   database.close();
 }

@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { tryData } from "../../lib/storage/disk/data_trial.ts";
 import { deltasFormat, formatVersion } from "../../lib/storage/database/schema.ts";
@@ -28,7 +28,7 @@ testInDirectory("tryData() opens the data of a running server without changing t
 testInDirectory("tryData() refuses newer data, and an empty directory", async (directory) => {
   assertThrows(() => tryData(directory), StoreOpenError, "There are no data of a ring server");
   await visit(directory, () => {});
-  const database = new DatabaseSync(`${directory}/ring.db`);
+  const database = openSqlite(`${directory}/ring.db`);
   database.exec(`CREATE TABLE later (a); PRAGMA user_version = ${deltasFormat + 1}`);
   database.close();
   assertThrows(

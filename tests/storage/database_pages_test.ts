@@ -1,6 +1,6 @@
 /** Reads databases that SQLite refuses to read. `salvage_slow_test.ts` tests more kinds of damage with whole stores. */
 import { assert, assertEquals } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import { DatabasePages, type Value } from "../../lib/storage/damage/database_pages.ts";
 import { pageBytes } from "../../lib/storage/database/schema.ts";
 import { testInDirectory } from "./in_directory.ts";
@@ -12,7 +12,7 @@ const row = [5, 15, 1, 1, 0, 0x61, 7, 8];
 function readDamaged(directory: string, damage: (database: Uint8Array, row: number) => void) {
   const path = `${directory}/test.db`;
   {
-    using database = new DatabaseSync(path);
+    using database = openSqlite(path);
     database.exec("CREATE TABLE t (a, b, c, d); INSERT INTO t VALUES ('a', 7, 8, NULL)");
   }
   const bytes = Deno.readFileSync(path);
@@ -51,7 +51,7 @@ for (const { what, damage, rows } of damages) {
 
 testInDirectory("DatabasePages ignores a damaged page number in the log", (directory) => {
   const path = `${directory}/test.db`;
-  using database = new DatabaseSync(path);
+  using database = openSqlite(path);
   database.exec("PRAGMA journal_mode = WAL; CREATE TABLE t (a); INSERT INTO t VALUES (7)");
   const copy = `${directory}/copy.db`;
   Deno.copyFileSync(path, copy);

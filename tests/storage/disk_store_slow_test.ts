@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
 import { createHash } from "node:crypto";
+import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { bodyQuery, scanQuery, sortKeysQuery, tombstonesQuery } from "../../lib/storage/database/record_table.ts";
 import { deltasFormat } from "../../lib/storage/database/schema.ts";
@@ -89,7 +89,7 @@ testInDirectory("openDiskStore() refuses a directory that is in use", async (dir
 
 testInDirectory("openDiskStore() refuses the format of another version", async (directory) => {
   await visit(directory, () => {});
-  const database = new DatabaseSync(`${directory}/ring.db`);
+  const database = openSqlite(`${directory}/ring.db`);
   database.exec(`CREATE TABLE later (a); PRAGMA user_version = ${deltasFormat + 1}`);
   database.close();
   const message = `another version of ring wrote it (format ${deltasFormat + 1})`;
@@ -111,7 +111,7 @@ testInDirectory("openDiskStore() refuses files and databases that are not a stor
 
   const foreign = `${directory}/foreign`;
   Deno.mkdirSync(foreign);
-  const database = new DatabaseSync(`${foreign}/ring.db`);
+  const database = openSqlite(`${foreign}/ring.db`);
   database.exec("CREATE TABLE songs (title TEXT)");
   database.close();
   assertThrows(() => openDiskStore(foreign), StoreOpenError, "another program");
@@ -287,7 +287,7 @@ for (
 ) {
   testInDirectory(`DiskStore finds ${what} by an index`, async (directory) => {
     await visit(directory, () => {});
-    const database = new DatabaseSync(`${directory}/ring.db`);
+    const database = openSqlite(`${directory}/ring.db`);
     const steps = database.prepare(`EXPLAIN QUERY PLAN ${query}`).all().map(({ detail }) => detail);
     database.close();
     // Ignores the step that sorts the names of records with the same hash or stamp.

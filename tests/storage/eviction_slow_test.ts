@@ -1,7 +1,7 @@
 /** A store on a full disk gives up leftovers first, and versions only for a write that then fits. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { randomBytes } from "node:crypto";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import { internalNames } from "../../lib/protocol/internal_files/names.ts";
 import { stagingFolder } from "../../lib/ring/file_record.ts";
 import { RecordWriter } from "../../lib/storage/database/record_writer.ts";
@@ -220,7 +220,7 @@ for (const isOlderRelease of [false, true]) {
       ended = store.versionsFrom;
     });
     if (isOlderRelease) {
-      using database = new DatabaseSync(`${directory}/ring.db`);
+      using database = openSqlite(`${directory}/ring.db`);
       database.exec("UPDATE server SET versions_from = versions_from + 1");
     }
     await visit(directory, (store) => {

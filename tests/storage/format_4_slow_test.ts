@@ -1,6 +1,6 @@
 /** Stores of format 4: all data can be read right after the start, and during the conversion. */
 import { assert, assertEquals } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
@@ -58,7 +58,7 @@ function withoutDate({ record, ...write }: RecordWrite): RecordWrite {
 
 /** Converts the database of a closed store back to format 4. */
 function changeToFormat4(directory: string): void {
-  using database = new DatabaseSync(`${directory}/ring.db`);
+  using database = openSqlite(`${directory}/ring.db`);
   const read = database.prepare("SELECT * FROM records");
   read.setReadBigInts(true);
   const rows = read.all();
@@ -119,7 +119,7 @@ testInDirectory("DiskStore reads all data of format 4 before, during and after t
     await visit(copy, async (store) => assertEquals(await allOf(store), expected));
   }
   await visit(data, async (store) => assertEquals(await allOf(store), expected));
-  using database = new DatabaseSync(`${data}/ring.db`);
+  using database = openSqlite(`${data}/ring.db`);
   const tables = database.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").all();
   assertEquals(tables.map(({ name }) => name).sort(), [...["dormant", "log", "members", "records", "server"]]);
 });
@@ -130,7 +130,7 @@ testInDirectory("DiskStore continues a conversion that an older version has begu
     store.write([tombstone("file/1", 1000)]); // is converted first
   });
   {
-    using database = new DatabaseSync(`${directory}/ring.db`);
+    using database = openSqlite(`${directory}/ring.db`);
     // That version added a column for dates to the old table.
     database.exec("ALTER TABLE former_records ADD COLUMN modified INTEGER");
   }
@@ -181,7 +181,7 @@ testInDirectory(
     await make(directory);
     const shared = { body: bytesOf(9, 5) };
     {
-      using database = new DatabaseSync(`${directory}/ring.db`);
+      using database = openSqlite(`${directory}/ring.db`);
       const hash = sha256Of(shared.body);
       const damage = database.prepare(
         "UPDATE records SET content_type = 'x' WHERE sha256 = unhex(?) AND name > 'file/5'",
@@ -206,7 +206,7 @@ testInDirectory(
   async (directory) => {
     const expected = await make(directory);
     const pages = (() => {
-      using database = new DatabaseSync(`${directory}/ring.db`);
+      using database = openSqlite(`${directory}/ring.db`);
       // No page is free.
       database.prepare("PRAGMA incremental_vacuum").all();
       return Number(database.prepare("PRAGMA page_count").get()?.page_count);

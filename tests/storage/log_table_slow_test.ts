@@ -1,6 +1,6 @@
 /** The log of a store on disk: what it holds, its limits, and how much of it an undo reads. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import { ImpliedCommands } from "../../lib/files/client_changes.ts";
 import { History } from "../../lib/files/history/history.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
@@ -49,7 +49,7 @@ async function use(
   } finally {
     store.close();
   }
-  using database = new DatabaseSync(`${directory}/ring.db`);
+  using database = openSqlite(`${directory}/ring.db`);
   const { entries, bytes } =
     database.prepare("SELECT count(*) AS entries, total(length(stamp || name)) AS bytes FROM log WHERE name <> ''")
       .get() ?? {};
@@ -153,7 +153,7 @@ testInDirectory("versions with long names count, also those of an older release"
     store.write([put(name, { ms: 0, command: commandId(now) }), tombstone(name, now + 1)]);
   });
   {
-    using database = new DatabaseSync(`${directory}/ring.db`);
+    using database = openSqlite(`${directory}/ring.db`);
     database.exec("UPDATE server SET version_bytes = 256");
   }
   await use({ directory }, async (store) => {

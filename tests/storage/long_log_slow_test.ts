@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import { expectVisitor } from "../../lib/runtime/turn.ts";
 import { extraBytesMax, nextExtraBytes, restMs, stepBytes } from "../../lib/storage/database/long_log.ts";
 import { WriteAheadLog } from "../../lib/storage/database/write_ahead_log.ts";
@@ -61,7 +61,7 @@ testInDirectory("the log stays short if the quota has little room left", async (
 });
 
 testInDirectory("a very long log is copied earlier while visitors come", async (directory) => {
-  using database = new DatabaseSync(`${directory}/test.db`);
+  using database = openSqlite(`${directory}/test.db`);
   database.exec("PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0; CREATE TABLE bodies (body)");
   using log = new WriteAheadLog(`${directory}/test.db`, { database });
   log.extraBytes = extraBytesMax;

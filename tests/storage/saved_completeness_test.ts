@@ -1,6 +1,6 @@
 /** The saved facts about the files that a server lacks. */
 import { assertEquals } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import { stampAt, stampZero } from "../../lib/ring/stamp.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { formatVersion } from "../../lib/storage/database/schema.ts";
@@ -23,7 +23,7 @@ testInDirectory("a store keeps a lack without another format, and opens although
   const full = { ...ring, completeness };
   assertEquals([reopen(full), reopen(ring), reopen(full)], [undefined, completeness, undefined]);
   {
-    using database = new DatabaseSync(`${path}/ring.db`);
+    using database = openSqlite(`${path}/ring.db`);
     assertEquals(database.prepare("PRAGMA user_version").get()?.user_version, formatVersion);
     database.prepare("UPDATE completeness SET facts = substr(facts, 2)").run();
   }

@@ -1,6 +1,6 @@
 /** Versions in the database: after restarts, damage and purges. */
 import { assert, assertEquals } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import { inlineBytesMax, purgedFolder, stagingFolder } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import { RecordTable } from "../../lib/storage/database/record_table.ts";
@@ -114,7 +114,7 @@ for (
     const { versions } = await visit(directory, historyOf);
     const lost = versions.find(({ size }) => size === 3000);
     {
-      using database = new DatabaseSync(`${directory}/ring.db`);
+      using database = openSqlite(`${directory}/ring.db`);
       database.exec(`${statement} WHERE sha256 = x'${lost?.sha256}'`);
     }
     await visit(directory, async (store) => {
@@ -200,7 +200,7 @@ for (const isInterrupted of [false, true]) {
 
 testInDirectory("DiskStore forgets the log of dropped versions, and never reads it all at once", async (directory) => {
   const countEntries = () => {
-    using database = new DatabaseSync(`${directory}/ring.db`);
+    using database = openSqlite(`${directory}/ring.db`);
     return Number(database.prepare("SELECT count(*) AS count FROM log").get()?.count);
   };
   await visit(directory, async (store) => {
@@ -213,7 +213,7 @@ testInDirectory("DiskStore forgets the log of dropped versions, and never reads 
   assert(kept <= versionsMax + 1, `${kept} entries`);
   {
     // Older releases of the server have left such entries.
-    using database = new DatabaseSync(`${directory}/ring.db`);
+    using database = openSqlite(`${directory}/ring.db`);
     const insert = database.prepare("INSERT INTO log VALUES (?, 'kitchen.json')");
     for (let n = 0; n < 2000; n++) insert.run(stampAt(now + 10_000 + n));
   }

@@ -1,6 +1,7 @@
 /** A restore gives an SQLite database the logs that it had, and no others. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import type { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import { stampMillis } from "../../../lib/ring/stamp.ts";
 import { askPage } from "../trash/household.ts";
 import { type Owner, testWithoutSite } from "../owner.ts";
@@ -23,7 +24,7 @@ function addBooks(database: DatabaseSync, count: number): void {
 
 function openBooks(owner: Owner): DatabaseSync {
   owner.save({ "d/readme": "" });
-  const database = new DatabaseSync(owner.path("d/books.db"));
+  const database = openSqlite(owner.path("d/books.db"));
   database.exec("PRAGMA journal_mode = WAL; CREATE TABLE IF NOT EXISTS books (cover)");
   return database;
 }
@@ -31,7 +32,7 @@ function openBooks(owner: Owner): DatabaseSync {
 /** Downloads the folder, and counts the rows. Throws if the database is malformed. */
 async function countBooks(owner: Owner): Promise<unknown> {
   await owner.run("get d/ -o ~/copy");
-  using database = new DatabaseSync(owner.path("copy/books.db"));
+  using database = openSqlite(owner.path("copy/books.db"));
   assertEquals(database.prepare("PRAGMA integrity_check").get()?.integrity_check, "ok");
   return database.prepare("SELECT count(*) AS count FROM books").get()?.count;
 }

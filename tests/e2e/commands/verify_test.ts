@@ -1,6 +1,6 @@
 /** `ring client --verify`: every server checks its files, and the files of all servers are compared. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import { deleteFile, getText, putText } from "../direct_client.ts";
 import { type Machine, type ServerProcess, waitForRing } from "../ring_process.ts";
 import { sampleBytes, sha256 } from "../sample.ts";
@@ -149,7 +149,7 @@ function pathOf(machine: Machine, { port }: ServerProcess): string {
 
 /** Flips a bit of the small body in the data of a stopped server. */
 function flipSmallBody(machine: Machine, { port }: ServerProcess): void {
-  using database = new DatabaseSync(machine.path("ring-data", `${port}`, "ring.db"));
+  using database = openSqlite(machine.path("ring-data", `${port}`, "ring.db"));
   // These texts differ by one bit.
   const [whole = "", flipped = ""] = ["small", "smalm"].map((text) => new TextEncoder().encode(text));
   const { changes } = database.prepare("UPDATE records SET body = ? WHERE body = ?").run(flipped, whole);

@@ -2,7 +2,7 @@
 import { assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { existsSync } from "node:fs";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import type { RingClient } from "../../../lib/client/client.ts";
 import { PatchError } from "../../../lib/protocol/pieces.ts";
 import { chunkBytesMax } from "../../../lib/storage/body.ts";
@@ -260,7 +260,7 @@ async function harm({ content, harm }: Damage, { actor, actor: { server }, ring 
   }
   await server.stop();
   {
-    using database = new DatabaseSync(`${server.directory}/ring.db`);
+    using database = openSqlite(`${server.directory}/ring.db`);
     database.prepare("UPDATE records SET body = ? WHERE sha256 = unhex(?) AND body IS NOT NULL").run(
       damaged(Buffer.from(textOf(content))),
       sha256,

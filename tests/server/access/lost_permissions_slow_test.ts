@@ -1,6 +1,6 @@
 /** A private place stays private when the only record of its permission is damaged. */
 import { assertEquals } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import { RingClient } from "../../../lib/client/client.ts";
 import { markerLine, markerNameOf } from "../../../lib/protocol/internal_files/marker.ts";
 import { privacyLines, privateRingName } from "../../../lib/protocol/internal_files/privacy.ts";
@@ -42,7 +42,7 @@ for (const [what, name, lines] of places) {
       const statuses: number[] = [];
       const visit = async () => statuses.push((await fetch(`${ring.server().web}tax/a`, { method: "HEAD" })).status);
       await restart(() => {
-        using database = new DatabaseSync(`${directory}/ring.db`);
+        using database = openSqlite(`${directory}/ring.db`);
         assertEquals(database.prepare("UPDATE records SET size = 7 WHERE name = ?").run(name).changes, 1);
       });
       await visit();
@@ -68,7 +68,7 @@ Deno.test(
     });
     await ring.server().stop();
     {
-      using database = new DatabaseSync(`${directory}/ring.db`);
+      using database = openSqlite(`${directory}/ring.db`);
       assertEquals(database.prepare("UPDATE records SET size = 7 WHERE name = 'club/_headers'").run().changes, 1);
     }
     const server = ring.servers[0] = await startServer({ ...options, ip, port: 0, dataDirectory: () => directory });

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import { piecedBytesMin } from "../../../lib/protocol/pieces.ts";
 import { purgedFolder } from "../../../lib/ring/file_record.ts";
 import { isSha256 } from "../../../lib/storage/body.ts";
@@ -82,6 +82,6 @@ export function delta(body: Uint8Array): string {
 
 /** The format of a store that is not open. */
 export function formatIn(directory: string): unknown {
-  using database = new DatabaseSync(`${directory}/ring.db`);
+  using database = openSqlite(`${directory}/ring.db`);
   return database.prepare("PRAGMA user_version").get()?.user_version;
 }

@@ -1,6 +1,6 @@
 /** A folder belongs to its ring. */
 import { assertEquals, assertRejects } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import { Remote } from "../../../lib/client/remote.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { startServer } from "../../../lib/server/server.ts";
@@ -44,7 +44,7 @@ testWithoutSite("a state that names no servers recognizes its ring by a version"
   const other = await startOther(owner, stack);
   owner.save({ "docs/a.txt": "old" });
   await owner.mirrorOnce("~/docs --private");
-  const state = new DatabaseSync(owner.path("docs/.ring/mirror.db"));
+  const state = openSqlite(owner.path("docs/.ring/mirror.db"));
   state.exec("DELETE FROM facts WHERE name = 'servers'");
   state.close();
   await owner.send({ method: "PUT", target: "/docs/a.txt", body: "new" });

@@ -1,6 +1,7 @@
 /** A mirror changes no database that a program has open. These are real ones. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import type { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import { testWithoutSite } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
@@ -122,7 +123,7 @@ testWithoutSite("logs that the mirror has downloaded hold nothing back, until a 
   await b.start(0);
   await mirrors.pass(12_000);
   assertEquals([rowsIn(owner, "b"), b.stuckNames], [["x.db: 1 2"], []]);
-  using second = new DatabaseSync(owner.path("b/x.db"));
+  using second = openSqlite(owner.path("b/x.db"));
   second.exec("SELECT * FROM t");
   await mirrors.pass(12_000);
   assertEquals((await owner.run("delete x.db")).exitCode, 0);
@@ -140,7 +141,7 @@ for (const mode of ["WAL", "DELETE", "TRUNCATE", "PERSIST", "MEMORY", "OFF"]) {
     await mirrors.pass(12_000);
     assertEquals([rowsIn(owner, "a"), a.stuckNames, a.folder.replaced], [["x.db: monday tuesday"], [], []]);
     {
-      using database = new DatabaseSync(owner.path("a/x.db"));
+      using database = openSqlite(owner.path("a/x.db"));
       database.exec(`PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = ${mode}; SELECT * FROM t`);
       await mirrors.pass(12_000);
       const before = a.folder.copy().get("x.db");
@@ -163,7 +164,7 @@ for (const isOff of [false, true]) {
       await mirrors.pass(12_000);
       if (isOff) await a.stop();
       {
-        using database = new DatabaseSync(owner.path("a/x.db"), { readOnly: true });
+        using database = openSqlite(owner.path("a/x.db"), { readOnly: true });
         database.exec("SELECT * FROM t");
       }
       assertEquals(a.folder.typeOf("x.db-shm"), "file");
@@ -220,7 +221,7 @@ testWithoutSite("without hard links, the log that a crash has left is cleared as
   await mirrors.pass(30_000);
   assertMatch(mirrors.a.output, /and waits .* sqlite3 \/\S+\/a\/x\.db \.tables/);
   {
-    using database = new DatabaseSync(owner.path("a/x.db"));
+    using database = openSqlite(owner.path("a/x.db"));
     database.exec("SELECT * FROM sqlite_schema");
   }
   await mirrors.pass(4000);

@@ -2,7 +2,8 @@
 import { assertEquals } from "@std/assert";
 import { cpSync } from "node:fs";
 import { basename } from "node:path";
-import { DatabaseSync } from "node:sqlite";
+import type { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import { ifFound } from "../../../lib/storage/system/data_directory.ts";
 import type { Owner } from "../../cli/owner.ts";
 
@@ -12,7 +13,7 @@ export function openAndAdd(
   folder: string,
   { row, mode = "WAL" }: { row: string; mode?: string },
 ): DatabaseSync {
-  const database = new DatabaseSync(owner.path(`${folder}/x.db`));
+  const database = openSqlite(owner.path(`${folder}/x.db`));
   database.exec(`PRAGMA journal_mode = ${mode}; CREATE TABLE IF NOT EXISTS t (row); INSERT INTO t VALUES ('${row}')`);
   return database;
 }
@@ -22,7 +23,7 @@ export function rowsIn(owner: Owner, folder: string): string[] {
   const copy = Deno.makeTempDirSync({ dir: owner.home });
   cpSync(owner.path(folder), copy, { recursive: true });
   return [...Deno.readDirSync(copy)].filter(({ name }) => name.endsWith(".db")).map(({ name }) => {
-    using database = new DatabaseSync(`${copy}/${name}`);
+    using database = openSqlite(`${copy}/${name}`);
     assertEquals(database.prepare("PRAGMA integrity_check").get()?.integrity_check, "ok", name);
     const rows = database.prepare("SELECT row FROM t").all().map(({ row }) => row).join(" ");
     return `${name.replace(/conflict [^)]*/, "conflict")}: ${rows}`;

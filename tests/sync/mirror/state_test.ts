@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import { MirrorState } from "../../../lib/sync/mirror/note/state.ts";
 import { testInDirectory } from "../../storage/in_directory.ts";
 
@@ -41,7 +41,7 @@ testInDirectory("a state that is saved in parts lists all files, and saves the i
 
 testInDirectory("a state from before executable bits keeps its files", (directory) => {
   const path = `${directory}/mirror.db`;
-  const old = new DatabaseSync(path);
+  const old = openSqlite(path);
   old.exec(`
     CREATE TABLE files (
       name TEXT PRIMARY KEY, sha256 TEXT, stamp TEXT, size INTEGER, modified INTEGER, changed INTEGER

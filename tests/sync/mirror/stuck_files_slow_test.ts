@@ -1,6 +1,6 @@
 /** Nothing stays behind in silence. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { DatabaseSync } from "node:sqlite";
+import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import { systemClock } from "../../../lib/runtime/clock.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -65,7 +65,7 @@ testWithoutSite("a file that a program keeps writing is stuck until it is closed
 testWithoutSite("a database that a program keeps writing is stuck only after an hour", async (owner) => {
   let skipped = 0;
   await using mirror = await owner.mirror("~/a", { clock: { ...systemClock, now: () => performance.now() + skipped } });
-  using database = new DatabaseSync(owner.path("a/x.db"));
+  using database = openSqlite(owner.path("a/x.db"));
   database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF; CREATE TABLE rows (x)");
   using log = Deno.createSync(owner.path("a/app.log"));
   await eventually(() => {
