@@ -110,6 +110,10 @@ testAsOwner("programs get 503 for exactly the replies that would confirm a lacki
     const [call, status] of [
       ["/Pictures?list-type=2", 503],
       ["/Pictures?versions", 503],
+      ["/Pictures?prefix=trip%2Flacking.jpg%2F&delimiter=%2F", 503],
+      ["/Pictures?list-type=2&prefix=trip%2Flacking.jpg%2F", 503],
+      ["/Pictures?prefix=trip%2Flacking%2F&delimiter=%2F", 200],
+      ["/Pictures?prefix=trip%2Fc.jpg%2F&delimiter=%2F", 200],
       ["/Pictures?prefix=trip%2F&delimiter=%2F", 503],
       ["/Pictures?list-type=2&start-after=trip%2Fc.jpg&max-keys=1", 503],
       [{ method: "HEAD", target: `/${lacking}` }, 503],

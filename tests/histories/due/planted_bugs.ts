@@ -39,6 +39,13 @@ export const dueFileBugs: readonly PlantedBug[] = [
     replace: "",
   },
   {
+    name: "S3 lists a due file as an empty folder",
+    rule: "current",
+    file: "lib/web/s3/key_list.ts",
+    find: "asFile !== prefix && isLacking(backend, asFile)",
+    replace: "false",
+  },
+  {
     name: "WebDAV lists a due file as a stored one",
     rule: "dueCopies",
     file: "lib/web/partial_lists.ts",

@@ -22,6 +22,13 @@ const fileWays: Readonly<Record<string, (server: Server, name: string, guest: Pe
   "GET of a guest": (server, name, guest) => server.get(guest, encodePath(name)),
   "HEAD": (server, name) => server.send(server.owner, { method: "HEAD", path: encodePath(name) }),
   "HEAD of S3": (server, name) => server.sendS3(server.owner, { method: "HEAD", name }),
+  "HEAD of rclone": async (server, name) => {
+    const answer = await server.sendS3(server.owner, { method: "HEAD", name });
+    if (answer.status !== 503) return answer;
+    // After any error, rclone takes the name for a folder. An empty list tells it that the file does not exist.
+    const list = await listObjects(server, { folder: `${name}/`, delimiter: "/" });
+    return list.status === 200 ? { ...answer, status: 404 } : answer;
+  },
   "HEAD of restic": (server, name) =>
     server.send(server.owner, { method: "HEAD", path: encodePath(name), fields: resticFields }),
   "PROPFIND": (server, name) =>
