@@ -100,6 +100,16 @@ testAsOwner("commands say where the site is, and that an undo publishes", async 
   assertStringIncludes((await owner.run("undo")).output, "Everybody can now read 1 file");
 });
 
+testAsOwner("the link of an empty private folder still works after the folder above it is published", async (owner) => {
+  await owner.set("private media/new/");
+  await atPage(owner, "POST /_ring/share?folder=media/new/&kind=read&name=guest&days=1");
+  await owner.set("public media/");
+  const { shares, ended } = JSON.parse((await atPage(owner, "GET /_ring/shares.json")).text);
+  assertEquals([shares.length, ended], [1, undefined]);
+  await fill(owner, { "media/new/a.txt": "a" });
+  assertEquals(await statusesOf(owner, "/media/new/a.txt"), [200]);
+});
+
 testAsOwner("another top folder is published by name, and keeps its address", async (owner) => {
   await fill(owner, { "media/a.txt": "a", "media/inner/b.txt": "b", "media/.env": "KEY=1" });
   await assertRejects(() => owner.set("public media/"), Error, '"media/.env" may be a secret');
@@ -109,7 +119,7 @@ testAsOwner("another top folder is published by name, and keeps its address", as
   await atPage(owner, "DELETE /media/inner/b.txt");
   await owner.set("public media/");
   assertEquals(await statusesOf(owner, "/media/a.txt"), [200]);
-  // The marker of the empty folder is gone, so no mirror takes it for private.
+  // The marker of the empty folder is public now, so no mirror takes it for private.
   owner.save({ "inner/c.txt": "c" });
   await assertRejects(() => owner.mirrorOnce("~/inner --to media/inner/ --private"), Error, "cannot be private");
   await fill(owner, { "www/media/a.txt": "of the site", "media/b.txt": "b" });
