@@ -90,7 +90,8 @@ export function reportFailure(
   const failure = describeFailure(error);
   if (logsJson() || logsToJournal()) logger("server").error(failure.message);
   else if (json) printLine(JSON.stringify({ ok: false, error: failureJson(failure) }));
-  else printNote(failure.message);
+  else if (failure.stack === undefined || verbose) printNote(failure.message);
+  else printNote(`${failure.message}. This may be a bug in ring: with --verbose, the command shows where it happens`);
   if (verbose && failure.stack !== undefined) console.error(failure.stack);
   return failure.exitCode;
 }

@@ -34,7 +34,9 @@ export async function removeEndedAccess(
   } catch (error) {
     // The secret has changed, so the user needs the invitation now. The ring may refuse writes until a server joins.
     if (!(error instanceof RingError && error.kind === "unavailable")) throw error;
-    context.warn(`The keys, logins and computers are revoked, but are still listed. ${error.message}`);
+    context.warn(
+      `The keys, logins and computers are revoked, but are still listed. They no longer give access. ${error.message}`,
+    );
   }
   return { keyLines, computers };
 }

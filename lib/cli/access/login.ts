@@ -145,7 +145,8 @@ async function separatePage(client: RingClient, context: CommandContext): Promis
   const { page } = await client.status();
   if (page === undefined) {
     context.remark(
-      `The setting is saved, but has no effect on this server: it runs ${releasesWithout("page")}, or has no web UI`,
+      `The setting is saved, but has no effect on this server: it runs ${releasesWithout("page")}, or has no web UI. ` +
+        "Upgrade the server, or start it without --no-http",
     );
     return {};
   }

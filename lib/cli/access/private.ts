@@ -181,7 +181,7 @@ async function reportEmpty(
     if (!(await context.ask((client) => client.list(folder).next())).done) continue;
     const meant = await context.ask((client) => findMeant(client, folder));
     const text = `${quotePath(folder)} has no files yet, so none was made ${verb}`;
-    if (meant === undefined) context.remark(text);
+    if (meant === undefined) context.remark(`${text}. The setting applies to files that come later`);
     else context.warn(`${text}. Did you mean ${quoteText(meant)}? Then run: ring ${verb} ${shellWord(meant)}`);
     if (meant !== undefined) found.push(meant);
   }

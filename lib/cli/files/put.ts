@@ -157,7 +157,7 @@ async function foresee(
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
     if (error.kind !== "unavailable") return reportVerdict(context, { refusal: error.message });
-    context.warn(`Cannot check whether the ring would accept this. ${context.explain(error)}`);
+    context.warn(`Cannot check whether the ring would accept this upload. ${context.explain(error)}`);
     return {};
   }
 }

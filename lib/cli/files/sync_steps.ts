@@ -142,7 +142,7 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
   const inherited = `other passwords open ${filesText({ count: inheriting.length, names: inheriting })}`;
   if (inheriting.length > 0 && mayAsk({ yes: wanted.yes })) {
     assertAccepted(await judgeSync(context, sync));
-    if (!askYesNo(`A rule in _headers is gone. Let ${inherited}?`)) {
+    if (!askYesNo(`A password rule in _headers is gone. Let ${inherited}?`)) {
       throw new LocalError(
         "Nothing was synced. Put the password rule back into _headers; to remove it anyway, add --yes",
       );
@@ -162,7 +162,9 @@ export async function carryOutSync(context: CommandContext, sync: PlannedSync): 
   await uploads.reportExcluded(expectedExclusions(sync));
   const { putNames, deleted, hasReplaced, canRetry } = uploads;
   if (inheriting.length > 0 && [...putNames, ...deleted].some(isHeadersFile)) {
-    uploads.warn([`A rule in _headers is gone, so ${inherited}`]);
+    uploads.warn([
+      `A password rule in _headers is gone, so ${inherited}. If that is wrong, put the rule back, and sync again`,
+    ]);
   }
   const opensNew = plan.mayBeNoSite && putNames.length > 0;
   if (opensNew) {

@@ -45,7 +45,10 @@ export class Tally {
     const names = [...this.#withoutSpace.values()].flat();
     this.#withoutSpace.clear();
     if (names.length > 0) {
-      this.#report.warn(`No disk space for ${countText(names.length, "more file")}${namesText(names)}`);
+      this.#report.warn(
+        `No disk space for ${countText(names.length, "more file")}${namesText(names)}. ` +
+          "Free some disk space on the servers, and try again",
+      );
     }
   }
 

@@ -178,11 +178,16 @@ function reportLack(
   if (uncompared.length > 0) {
     const lacking = lackOf(next);
     const others = uncompared.join(", ");
+    const advice = "Run the backup again when `ring status` shows that all servers have caught up";
     if (lacking > 0) {
       context.warn(
-        `${server} lacks about ${countText(lacking, "file")} of ${others}; the backup may lack them, too`,
+        `${server} lacks about ${countText(lacking, "file")} of ${others}; the backup may lack them, too. ${advice}`,
       );
-    } else context.remark(`${server} has not caught up with ${others} since it was away; the backup may lack files`);
+    } else {
+      context.remark(
+        `${server} has not caught up with ${others} since it was away; the backup may lack files. ${advice}`,
+      );
+    }
   }
   if (kept.length > 0) {
     context.warn(

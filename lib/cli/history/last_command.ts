@@ -12,7 +12,8 @@ export async function noteLastCommand(context: CommandContext, what: string): Pr
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
     context.warn(
-      `The ring could not log this command, so \`ring undo\` would undo an earlier one. ${error.message}`,
+      "The change is made, but the ring could not log it. Do not use `ring undo` for it: that would undo an earlier " +
+        `command. ${error.message}`,
     );
   }
 }

@@ -310,7 +310,7 @@ export function confirmReaders(
   { yes, isMoved = false }: { readonly yes: boolean | undefined; readonly isMoved?: boolean },
 ): void {
   const published = isMoved && opened
-    ? [`That version was private, and everybody could read ${filesText(opened)}`]
+    ? [`That version was private, but after the restore everybody could read ${filesText(opened)}`]
     : [];
   const shown = describeGains(gains.filter((gain) => isMoved || gain.deletedBefore));
   if (!mayAsk({ yes })) published.forEach((line) => context.warn(line));

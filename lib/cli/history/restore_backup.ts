@@ -81,7 +81,9 @@ export async function restoreBackup(
   const whole = leaveOut(chosen, ({ path }) => damaged.has(join(folder, path)));
   const units = new Set(whole.map(({ name }) => unitOf(name, chosen.databases)));
   const newer = [...chosen.newer].filter((name) => units.has(unitOf(name, chosen.databases)));
-  for (const name of newer) context.warn(`${quoteText(name)} is newer in the ring than in the backup`);
+  for (const name of newer) {
+    context.warn(`${quoteText(name)} is newer in the ring than in the backup: restoring it replaces the newer version`);
+  }
   const keepsNewer = newer.length > 0 && declines(newerQuestion(newer), { yes, dryRun });
   const files = leaveOut({ ...chosen, files: whole }, ({ name }) => keepsNewer && chosen.newer.has(name));
   const restored = new Set(files.map(({ name }) => unitOf(name, chosen.databases)));

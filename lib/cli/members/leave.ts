@@ -80,7 +80,8 @@ async function leave(context: CommandContext, { client, yes }: { client: RingCli
   const others = members.filter((member) => member.id !== id);
   if (others.length > 0 && !others.some(isLive)) {
     context.warn(
-      `All other servers are off: ${others.map(nameOf).join(", ")}. Only this one may have the newest files`,
+      `All other servers are off: ${others.map(nameOf).join(", ")}. The newest files may be only on this server. ` +
+        "To keep them available, start another server before this one leaves",
     );
     if (declines("Stop it anyway?", { yes })) throw new LocalError("Nothing was stopped");
   } else if (yes && others.length > 0 && !others.some(({ status }) => status === "alive")) {

@@ -67,7 +67,7 @@ async function askHealth(context: CommandContext): Promise<Health | undefined> {
     return (await context.ask((client) => client.status({ withHealth: true }))).health;
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
-    context.print(`Cannot tell whether all is well: ${error.message}`);
+    context.print(`Cannot tell whether all is well: ${error.message}. Run \`ring status\` to find out`);
     return undefined;
   }
 }

@@ -365,7 +365,7 @@ async function waitForRing<Result>(
       return await ask();
     } catch (error) {
       if (!waitsIf(error)) throw error;
-      context.remarkOnce(`Waiting for the ring. ${error.message}`);
+      context.remarkOnce(`Waiting for the ring. ${error.message}. The mirror tries again by itself`);
       await clock.sleep(reachMs, signal);
       signal?.throwIfAborted();
     }
@@ -470,7 +470,10 @@ async function openMirror(
       state.close();
     } catch (error) {
       // The disk may be gone: then the next start compares more files.
-      context.remark(`Cannot close the state of ${path}: ${error}`);
+      context.remark(
+        `Cannot close the mirror's database in ${path}: ${error}. Check that the disk is connected and works. ` +
+          "This changes none of your files: the next start compares them with the ring again",
+      );
     }
   });
   const root = realPath(path);

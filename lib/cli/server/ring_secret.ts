@@ -109,7 +109,11 @@ export async function findRingSecret(
     : undefined;
   // The server of a service's first invitation may be the one that `ring secret change` has left out.
   const isFormer = offered !== undefined && hasData && inFolder !== undefined && isReplaced(expected, offered.secret);
-  if (isFormer) log.warn("The invitation is for a former secret of the ring: this server keeps the new one");
+  if (isFormer) {
+    log.warn(
+      "The invitation is for a former secret of the ring: this server keeps the new secret. Nothing needs to be done",
+    );
+  }
   const accepted = isFormer ? undefined : offered;
   if (inFile !== undefined && invitation !== undefined && !isInvitationOf(invitation, inFile)) {
     log.warn(
@@ -193,7 +197,10 @@ async function acceptIfNew(invitation: Invitation, own: Secret | undefined): Pro
   if (own === undefined) return await accept();
   if (isInvitationOf(invitation, own)) return undefined;
   if (invitationFault(invitation.end, Date.now()) !== undefined) {
-    log.info("The invitation has expired, and is for another secret. This server keeps its own secret");
+    log.info(
+      "The invitation has expired, and is for another secret. This server keeps its own secret. " +
+        "If it should use the other one, give it a new invitation from `ring invite`",
+    );
     return undefined;
   }
   try {

@@ -106,16 +106,26 @@ export class Systemd implements Disposable {
     // The socket refuses a second message while one is under way.
     this.#sent = this.#sent
       .then(() => this.#socket?.send(new TextEncoder().encode(text), { transport: "unixpacket", path: this.#target }))
-      .catch((error) => log.warn(`Cannot send to systemd: ${String(error)}`));
+      .catch(warnOfSending);
   }
 
   #write(path: string, text: string): void {
     try {
       if (this.#isService) Deno.writeTextFileSync(path, text);
     } catch (error) {
-      log.warn(`Cannot write ${path}: ${String(error)}`);
+      const effect = path === leftFile
+        ? "This server will return to its ring at the next boot, unless you run `sudo systemctl disable ring`"
+        : "The server keeps running, but commands with sudo may not find it. Check the disk, and restart the service";
+      log.warn(`Cannot write ${path}: ${String(error)}. ${effect}`);
     }
   }
+}
+
+function warnOfSending(error: unknown): void {
+  log.warn(
+    `Cannot tell systemd that this server is running: ${String(error)}. If this lasts, systemd may restart the ` +
+      "server: check the service with `systemctl status`",
+  );
 }
 
 function openSocket(): Deno.DatagramConn | undefined {
@@ -125,7 +135,7 @@ function openSocket(): Deno.DatagramConn | undefined {
     Deno.removeSync(ownSocket);
     return socket;
   } catch (error) {
-    log.warn(`Cannot send to systemd: ${String(error)}`);
+    warnOfSending(error);
     return undefined;
   }
 }

@@ -39,7 +39,9 @@ export async function installBackup(
   try {
     await reportInstallation(remoteOf(settings), { folder, replaces });
   } catch (error) {
-    report.warn(`Cannot tell the ring about this backup: ${describeFailure(error).message}`);
+    report.warn(
+      `The nightly backup is installed, but the ring does not know of it yet: ${describeFailure(error).message}`,
+    );
     const dismissal = replaces === undefined
       ? ""
       : ". When the former backup is reported as late, dismiss that problem";

@@ -233,7 +233,11 @@ function makeUser(): void {
   if (execute("id", ["ring"])?.code === 0) return;
   const flags = ["--system", "--user-group", "--home-dir", serviceFolder, "--shell", "/usr/sbin/nologin"];
   const { code, stderr = "there is no useradd" } = execute("useradd", [...flags, "ring"]) ?? {};
-  if (code !== 0) throw new LocalError(`Cannot make the user ring: ${stderr.trim()}`);
+  if (code !== 0) {
+    throw new LocalError(
+      `Cannot create the system user "ring": ${stderr.trim()}. Create that user and its group, and repeat this command`,
+    );
+  }
 }
 
 /** The last error of the server since a time, in seconds since 1970. */

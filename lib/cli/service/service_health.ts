@@ -59,17 +59,21 @@ export async function printServiceHealth(print: (line: string) => void, options:
       : [];
     for (const line of [...lacked, ...verdictLines(health)]) print(line);
   } catch (error) {
-    print(`cannot tell whether all is well: ${describeFailure(error).message}`);
+    print(`cannot tell whether all is well: ${describeFailure(error).message}. Run sudo ring status later`);
   }
 }
 
 /** The result of the test message, if the server has to send one at this start. */
 function testLines(webhook: WebhookState | undefined): string[] {
-  if (awaitsTest(webhook)) return ["the test message is not sent yet; sudo ring status will show a failure"];
+  if (awaitsTest(webhook)) {
+    return ["the test message to the webhook is not sent yet; if it fails, sudo ring status will show that"];
+  }
   if (webhook?.test === undefined) return [];
   const { failure } = webhook.test;
   return [
-    failure === undefined ? "the webhook has accepted the test message" : `the test message has failed: ${failure}`,
+    failure === undefined
+      ? "the webhook has accepted the test message"
+      : `the test message to the webhook has failed: ${failure}`,
   ];
 }
 

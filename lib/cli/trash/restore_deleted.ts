@@ -48,7 +48,8 @@ export async function restoreDeleted(
   const { steps, skipped } = planUndelete(files, prefix);
   if (skipped[0] !== undefined) {
     context.warn(
-      `Rule files and compressed copies stay deleted, as they would affect other files${namesText(skipped)}. ` +
+      "Rule files such as _headers, and compressed copies, stay deleted, as they would affect other " +
+        `files${namesText(skipped)}. ` +
         `To get one back: ring restore ${shellWord(skipped[0])} --deleted`,
     );
   }

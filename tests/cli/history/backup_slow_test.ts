@@ -196,7 +196,10 @@ testWithoutSite("a restore names newer files, and asks only at a terminal whethe
     using _stdin = replaceMethod(Deno.stdin, "isTerminal", () => () => isTerminal);
     using _confirm = replaceMethod(globalThis, "confirm", () => () => ++questions > 0 && answer === true);
     const { exitCode, json, output } = await owner.run(`restore / --from ~/b${flags}`);
-    assertMatch(output, /^"changed" is newer in the ring than in the backup\n/);
+    assertMatch(
+      output,
+      /^"changed" is newer in the ring than in the backup: restoring it replaces the newer version\n/,
+    );
     assertEquals([exitCode, json.newer, questions], [0, ["changed"], answer === undefined ? 0 : 1]);
     assertEquals(await owner.context().ask((client) => readText(client, "changed")), expected);
     assertEquals((await owner.names()).includes("deleted"), flags !== " --dry-run");

@@ -90,7 +90,7 @@ Deno.test("a ring at home, by the manual", async (t) => {
     assertEquals(await backups(), 1);
     const [, installed = ""] = [...outputs].find(([line]) => line.includes("--domain")) ?? [];
     assertMatch(installed, /There is no certificate for 203\.0\.113\.7/);
-    assertMatch(installed, /the test message has failed/);
+    assertMatch(installed, /the test message to the webhook has failed/);
     for (const output of outputs.values()) assert(!output.includes("this one lacks"), output);
     await home.type("sudo ring verify && sudo ring login && sudo ring get www/index.html -o /dev/null");
   });

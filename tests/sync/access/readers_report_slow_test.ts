@@ -57,7 +57,10 @@ testWithoutSite("a name without files is closed, and the probable one is named",
     ]);
   }
   await assertRejects(() => linesOf(owner, "private", "payroll/A.txt"), Error, '"Payroll/a.txt"?');
-  assertEquals((await linesOf(owner, "private", "new/")).at(-1), '"new/" has no files yet, so none was made private');
+  assertEquals(
+    (await linesOf(owner, "private", "new/")).at(-1),
+    '"new/" has no files yet, so none was made private. The setting applies to files that come later',
+  );
   await owner.run("put ~/site/members/b.txt --to new/");
   await owner.assertFiles({ public: ["Payroll/a.txt", "members/b.txt"], private: ["new/b.txt"] });
 });
