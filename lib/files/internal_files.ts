@@ -76,7 +76,9 @@ export class InternalFiles {
         return { ask: { ...await receiveFile(this.#backend, { name, size: body.length }, sourceOf(body)), replaces } };
       },
     });
-    if (written === undefined) throw new ResourceError(503, "Other programs keep changing this; try again");
+    if (written === undefined) {
+      throw new ResourceError(503, "Other programs keep changing the locks or properties of this file; try again");
+    }
     if ("result" in written || written.answer.status < 300) return;
     throw new ResourceError(written.answer.status, written.answer.error ?? notWritten);
   }
@@ -95,7 +97,7 @@ export class InternalFiles {
     const { answer, body } = await this.#backend.request({ type: "GET", item: name });
     if (answer.status === 404) return undefined;
     if (body !== undefined && answer.stamp !== undefined) return { text: await textOf(body), stamp: answer.stamp };
-    throw new ResourceError(503, answer.error ?? "The locks or properties of this file cannot be read");
+    throw new ResourceError(503, answer.error ?? "The locks or properties of this file cannot be read now; try again");
   }
 }
 

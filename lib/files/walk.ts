@@ -22,7 +22,7 @@ export class UnlistedError extends ResourceError {
 
 /** The error of uploads and photos in that case. */
 export function mayLackFiles(): StatusError {
-  return new StatusError(503, "This server may lack files; try again");
+  return new StatusError(503, "This server may lack files, so it cannot list them all; try again");
 }
 
 type Lister = Pick<Files, "list">;

@@ -20,7 +20,9 @@ export function writeFor(client: Requester, answer: () => Reply | Promise<Reply>
     const text = encodeURIComponent(
       linkNews.filter((sentence, at) => sentence !== linkNews[at - 1]).join(". ").toWellFormed(),
     );
-    const brief = encodeURIComponent('Share links have moved or stopped working: Share in "All files" lists them');
+    const brief = encodeURIComponent(
+      'Share links have moved or stopped working: to check them, choose Share in "All files" of the web UI',
+    );
     return withFields(reply, { "Ring-Links": text.length > fieldLengthMax ? brief : text });
   });
 }

@@ -8,7 +8,9 @@ import { factsToRestore, haveSameContent, stepTo } from "../history/past_steps.t
 import { followedFileAt } from "./earlier_names.ts";
 
 /** The error for a time at which a file had another name, whose versions are gone. */
-export const forgottenNameText = "It was moved since, and the versions of its earlier name were purged or have expired";
+export const forgottenNameText =
+  "The file was moved since, and the versions of its earlier name were purged or have expired: " +
+  "choose a later time, or use a backup";
 
 /** The step that puts a version under `name`, which may not be the name that it had. */
 export function stepUnder(

@@ -137,7 +137,7 @@ export class ThumbnailMaker {
     worker.onerror = (event) => {
       // Otherwise the error would end the server.
       event.preventDefault();
-      log.warn(`Cannot make a thumbnail: ${event.message}`);
+      log.warn(`Cannot make a thumbnail: ${event.message}. The photo itself is not affected`);
       if (this.#running?.worker === worker) this.#endWorker();
     };
     const watch = setInterval(() => {

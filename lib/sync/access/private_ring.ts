@@ -63,7 +63,7 @@ export function* describePrivacyChange(client: RingClient, { places, acl, status
   }
   for (const address of withPrivateFlag) {
     if (older.includes(address)) {
-      yield `${localAddressOf(address)} does not show it to visitors, as ` +
+      yield `${localAddressOf(address)} does not show the public files to visitors, as ` +
         `${describeAbsence("withPrivateFlag", "it")}: upgrade it`;
     } else if (places.includes("")) {
       yield `${localAddressOf(address)} was started with --private. ` +
@@ -78,7 +78,9 @@ export function* describePrivacy(status: StatusAnswer): Generator<string> {
   if (!isPrivate) return;
   if (withPrivateFlag === undefined) {
     yield `Everything is private at ${localAddressOf(address)}, which was started with --private. ` +
-      `${describeAbsence("withPrivateFlag", "It")}: servers without the flag show the files`;
+      `${
+        describeAbsence("withPrivateFlag", "It")
+      }: servers without the flag show the files. Upgrade it, or start all servers with --private`;
     return;
   }
   const open = older.filter((address) => !withPrivateFlag.includes(address));

@@ -186,11 +186,14 @@ export async function reportReaders(context: Remote & Report, question: ReadersQ
       described = describe(context, { ...question, places, after });
       for (const line of await findNewLocks(context, { ...question, after })) context.warn(line);
     } else if (ruled.length > 0) {
-      context.warn("A _headers has changed, and this server cannot say who can read the files now");
+      context.warn(
+        "A _headers file has changed, and this server cannot say who can read the files now. " +
+          "Check in a browser that protected pages still ask for their password",
+      );
     }
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
-    context.warn(`Cannot check who can read the files now: ${context.explain(error)}`);
+    context.warn(`Cannot check who can read the files now: ${context.explain(error)}. This does not undo the command`);
   }
   return { ...kept, ...described };
 }

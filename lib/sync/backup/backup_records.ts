@@ -80,7 +80,9 @@ export async function listRing(client: RingClient, known: readonly BackedFile[])
   // An earlier backup has reported the keys that are older than one of its files.
   const reportedUpTo = known.reduce((last, { stamp = "" }) => stamp > last ? stamp : last, "");
   const missing = [
-    ...mounts.map((folder) => `${folder} is not in the backup, as its files are in a bucket`),
+    ...mounts.map((folder) =>
+      `${folder} is not in the backup, as its files are in a bucket: back up that bucket separately`
+    ),
     ...(keys.every(({ stamp }) => stamp < reportedUpTo) ? [] : [
       "Keys and share links are not in the backup: after a restore into a new ring, create them again",
     ]),

@@ -84,7 +84,10 @@ async function askOthers(context: Remote & Report, { id, members }: StatusAnswer
   const known = standings.flatMap((standing) => "status" in standing ? [standing.status] : []);
   if (known.length < others.length) {
     const addresses = others.filter((other) => !known.some(({ id }) => id === other.id)).map(({ address }) => address);
-    context.remark(`Cannot get the list of sites from ${addresses.map(localAddressOf).join(", ")}. See: ring status`);
+    context.remark(
+      `Cannot get the list of sites from ${addresses.map(localAddressOf).join(", ")}. ` +
+        "If other sites are served there, this sync may delete their files. See: ring status",
+    );
   }
   return known.flatMap(({ sites = [] }) => sites);
 }

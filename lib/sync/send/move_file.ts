@@ -60,10 +60,17 @@ async function copyFile({ remote, client, record, name }: SingleMove): Promise<S
   const there = await findRecord(client, name, { lost });
   if (there !== undefined) {
     if (lost.has(there.sha256)) {
-      throw new RingError("conflict", `there is already a file ${quoteText(name)}, which no live server has`);
+      throw new RingError(
+        "conflict",
+        `there is already a file ${
+          quoteText(name)
+        }, which no live server has: start the server that is off, or use another name`,
+      );
     }
     if (await isSame(client, record, there)) return there.stamp;
-    const text = `there is already a file ${quoteText(name)} with different content`;
+    const text = `there is already a file ${
+      quoteText(name)
+    } with different content: delete it first, or use another name`;
     throw new RingError("conflict", text);
   }
   const { size, contentType, modified } = record;

@@ -163,7 +163,10 @@ class Sender {
       return yield* this.#oneByOne(steps);
     }
     if (changes === undefined) {
-      report.remark(`A server runs ${releasesWithout("changes")}, so the files are changed one after the other`);
+      report.remark(
+        `A server runs ${releasesWithout("changes")}, so the files are changed one after the other. ` +
+          "To change them all at once, upgrade that server",
+      );
       return yield* this.#oneByOne(steps);
     }
     const ready = yield* this.#stage(only(steps, (step) => !isInBucket(step)));

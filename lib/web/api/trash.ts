@@ -83,7 +83,10 @@ export const empty: AdminAction = (context, admin) =>
     if (plan.type === "ERROR") return { status: plan.status, detail: plan.error };
     for (const name of [...plan.purged.map(({ name }) => name), ...plan.skipped, ...plan.next ? [plan.next] : []]) {
       if (await mayUse(name)) continue;
-      return { status: 403, detail: `There are files with passwords: use "ring purge ${prefix || "/"} --deleted"` };
+      return {
+        status: 403,
+        detail: `Some of the files have passwords, so do this in a terminal: "ring purge ${prefix || "/"} --deleted"`,
+      };
     }
     const answer = await server.emptyTrash({ ...request, upTo });
     if (answer.type === "ERROR") return { status: answer.status, detail: answer.error };

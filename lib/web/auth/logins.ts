@@ -244,7 +244,10 @@ export class Logins {
     if (await this.#create(internalNames.logins + id, body) < 300) {
       return { nonce: makeStoredNonce(id) + computer, seconds };
     }
-    log.warn(`The ring cannot store the login of ${clientOf(request)}: it lasts an hour, and is not listed`);
+    log.warn(
+      `The ring cannot store the login of ${clientOf(request)}: it lasts an hour, and is not listed. ` +
+        "If this repeats, see: ring status",
+    );
     return { nonce: makeNonce() + computer, seconds: unstoredSeconds };
   }
 

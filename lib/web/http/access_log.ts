@@ -140,12 +140,17 @@ export class AccessLog implements AsyncDisposable {
     } catch (error) {
       if (performance.now() - this.#warnedAt >= warningMs) {
         this.#warnedAt = performance.now();
-        log.warn(`Cannot write the access log: ${String(error)}`);
+        log.warn(
+          `Cannot write the access log: ${String(error)}. Requests are still answered, but not logged: check its disk`,
+        );
       }
     }
     this.#waiting -= bytes.length;
     if (this.#leftOut === 0) return;
-    log.warn(`The access log lacks ${this.#leftOut} requests, as the disk is too slow`);
+    log.warn(
+      `The access log lacks ${this.#leftOut} requests, as the disk is too slow. ` +
+        "If this happens often, put the log on a faster disk",
+    );
     this.#leftOut = 0;
   }
 

@@ -140,7 +140,10 @@ export class ListenerCheck {
       // The server has accepted the connection and closed it: it has too many.
       if (this.#isClosed || error instanceof Deno.errors.ConnectionReset) return;
       if (this.#lacksAddress()) return;
-      log.warn(() => `Cannot connect to this server's own web address: ${messageOf(error)}`);
+      log.warn(() =>
+        `Cannot connect to this server's own web address: ${messageOf(error)}. ` +
+        "The server checks again by itself; if this repeats, check the firewall, and restart the server"
+      );
       if (error instanceof Deno.errors.ConnectionRefused) return this.#listenAgain();
       if (isTooManyOpenFiles(error)) this.#options.onShortage();
     }
@@ -186,7 +189,7 @@ export class ListenerCheck {
   #listenAgain(): void {
     const { server, onShortage } = this.#options;
     const { address: host, port } = this.#address;
-    log.warn("The web server had stopped accepting connections; it listens again");
+    log.warn("The web server had stopped accepting connections; it listens again. Nothing needs to be done");
     // The socket may have been closed because the address was gone.
     if (!this.#isAddressGone) onShortage();
     if (server.listening) server.close();

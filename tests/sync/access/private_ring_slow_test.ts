@@ -133,7 +133,7 @@ testWithoutSite("ring private never calls a ring private that an older server sh
     [status, /^Everything is private:/],
     [{ ...status, older, withPrivateFlag: older }, /^Everything is private:/],
     [{ ...status, older }, /^10.0.0.2:4043 shows the files to everybody/],
-    [ofOlder, /servers without the flag show the files$/],
+    [ofOlder, /servers without the flag show the files\. Upgrade it, or start all servers with --private$/],
   ] as const;
   for (const [given, expected] of cases) {
     const sentences = [...describePrivacy(given)];

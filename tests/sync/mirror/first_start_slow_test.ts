@@ -23,7 +23,7 @@ for (const hasTombstones of [true, false]) {
     // A copy may give its files new dates.
     owner.save({ "old/changed": "old", "old/own": "own" });
     const output = await owner.mirrorOnce("~/old --to docs/");
-    assertMatch(output, /has no state from an earlier run, so .* as in the ring: .*"changed"/);
+    assertMatch(output, /has no record of an earlier run of the mirror, so .* as in the ring: .*"changed"/);
     assertEquals(await owner.names(), ["docs/changed", "docs/own", "docs/there"]);
     assertEquals(folderTexts(owner, "old"), {
       changed: "newer",

@@ -237,6 +237,7 @@ testWithoutSite("a mirror names the databases of a renamed folder that both side
   await renameWhileOff(mirrors, { commands: "mv all/tax all/new; mv all/trip all/rome", meanwhile });
   mirrors.assertTexts({ "a/all/tax/in/2": yours, "b/all/new/in/2": mine, "b/all/new/1": "1" });
   assertEquals(mirrors.a.output.match(/You have renamed.*/g), [
-    'You have renamed all/tax/ to all/new/. Newer files from other computers stay in all/tax/: "all/tax/in/2"',
+    'You have renamed all/tax/ to all/new/. Newer files from other computers stay in all/tax/: "all/tax/in/2". ' +
+    "Compare them with yours, and move or delete them",
   ]);
 });

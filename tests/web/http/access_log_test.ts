@@ -68,5 +68,7 @@ Deno.test("an access log that cannot be written says so once, not for each reque
       log.reopen();
     }
   }
-  assertEquals(recorded.lines, ["Cannot write the access log: Error: full"]);
+  assertEquals(recorded.lines, [
+    "Cannot write the access log: Error: full. Requests are still answered, but not logged: check its disk",
+  ]);
 });

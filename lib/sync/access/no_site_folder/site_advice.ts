@@ -37,10 +37,12 @@ export function* describeNeeds(
     yield "People with a key need the address of the web UI, too: " +
       "their bookmarks of private files at the site's address get 404";
   }
-  if (data.length > 0) yield `restic or Terraform use these${namesText(data)}`;
+  if (data.length > 0) {
+    yield `restic or Terraform use these${namesText(data)}. Give those programs the address of the web UI`;
+  }
   for (const { address } of status.members.filter(({ status }) => status === "dead")) {
     yield `${localAddressOf(address)} is not running: upgrade it before it starts. ` +
-      "The folders of its domains are not known here";
+      "If it serves other folders with --domain, they may move or become private: check them afterwards";
   }
   if (isShown) yield `At addresses without a domain, /${site} becomes /`;
   yield* describeDeploys(plan, survey);

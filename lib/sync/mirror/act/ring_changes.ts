@@ -226,7 +226,9 @@ export class RingChanges {
     if (rules === undefined) return false;
     this.#books.postpone(
       step.name,
-      new LocalError(`New files are not uploaded until the ring has ${rules}, which may protect them`),
+      new LocalError(
+        `New files are not uploaded until the ring has ${rules}, which may protect them. The mirror tries again`,
+      ),
     );
     return true;
   }

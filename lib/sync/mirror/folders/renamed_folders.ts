@@ -162,14 +162,16 @@ export class RenamedFolders {
     const hasChanges = this.#parts.folder.changed.keys().some((name) => name.startsWith(`${from}/`));
     if (hasChanges && await mayGainReaders(renaming, this.#parts)) {
       this.#parts.notes.warn(
-        `${from}/ was moved to ${to}/, which more people may read. Your changes stay in ${from}/`,
+        `${from}/ was moved to ${to}/, which more people may read. Your changes stay in ${from}/: ` +
+          "move them yourself if those people may see them",
       );
       return false;
     }
     if (await staysLeftOut(renaming, this.#parts)) return true;
     this.#parts.notes.warn(
       `${from}/ was renamed to ${to}/. Its files that are not mirrored stay in ${from}/, ` +
-        `as ${ignoreFileName} would not leave out all of them under the new name`,
+        `as ${ignoreFileName} would not leave out all of them under the new name. ` +
+        "Add the new name to that file, and move them yourself",
     );
     return false;
   }

@@ -111,6 +111,9 @@ export function reportSplitFolders(plan: Plan, parts: MirrorParts): void {
   for (const { from, to } of renamings) {
     if (foldersOf(from).some((outer) => oldNames.has(outer))) continue;
     const names = namesText(received.filter((name) => name.startsWith(`${from}/`)));
-    parts.notes.warn(`You have renamed ${from}/ to ${to}/. Newer files from other computers stay in ${from}/${names}`);
+    parts.notes.warn(
+      `You have renamed ${from}/ to ${to}/. Newer files from other computers stay in ${from}/${names}. ` +
+        "Compare them with yours, and move or delete them",
+    );
   }
 }

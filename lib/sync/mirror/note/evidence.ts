@@ -31,7 +31,7 @@ const sentences: Readonly<Record<Doubt, string>> = {
   copy: "is a copy that may be incomplete",
   cut: "has empty or truncated files, as after a power failure or an incomplete copy",
   emptied: "is suddenly empty",
-  noState: "has no state from an earlier run",
+  noState: "has no record of an earlier run of the mirror",
   rules: `has new rules in ${ignoreFileName}`,
 };
 

@@ -419,7 +419,9 @@ export class MirroredFolder implements Disposable {
     const { tree, selection, state, notes } = this.#options;
     try {
       const found = folder === "" ? undefined : tree.look(folder);
-      if (found?.type === "otherDisk") notes.warn(`Left out ${folder}/: it is on another disk`);
+      if (found?.type === "otherDisk") {
+        notes.warn(`Left out ${folder}/: it is on another disk, and a mirror stays on the disk of its folder`);
+      }
       if (found !== undefined && found.type !== "folder") return;
       const entries = tree.list(folder);
       for (const { name } of entries) selection.noteName(name);

@@ -380,7 +380,7 @@ export class MirroredRing {
       this.#notes.warn(
         `The key may no longer read ${countText(forbidden.length, ["file, which stays", "files, which stay"])} here${
           namesText(forbidden)
-        }`,
+        }. To get later changes, ask the ring's owner for access`,
       );
     }
     const lost: string[] = [];
