@@ -30,12 +30,12 @@ const ofServer: Readonly<Record<string, (server: Holding, key: string) => string
   room: ({ name }) => `${name} has free disk space again`,
   clock: ({ name }) => `The clock of ${name} agrees with the others again`,
   apart: ({ name }) => `${name} reaches the other servers again`,
-  domain: ({ name }) => `${name} lacks no domain of another server any more`,
+  domain: ({ name }) => `${name} now serves the domains of the other servers, too`,
   port: ({ name }) => `${name} has its usual port again`,
   webhook: ({ name }) => `The webhook of ${name} accepts messages again`,
   unwatched: ({ name }) => `Another server now watches ${name}`,
   behind: ({ name }) => `${name} has caught up`,
-  unknown: ({ name }) => `${name} now reports what it lacks`,
+  unknown: ({ name }) => `It is known again whether ${name} has every file`,
   flag: ({ name }, key) => `${name} has its --${flagIn(key)} again`,
 } satisfies { [Kind in ProblemKind]?: (server: Holding, key: string) => string };
 

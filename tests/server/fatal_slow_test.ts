@@ -170,5 +170,7 @@ async function assertEnds(server: RunningServer): Promise<void> {
   const error = await Promise.race([ended, late]);
   clearTimeout(timer);
   assert(error instanceof ServerError, String(error));
-  assertEquals([error.kind, error.message], ["disk", failure().message]);
+  const advice = "This server has stopped. Check its disk, and start it again: it then gets what it lacks from the " +
+    "other servers, if there are any";
+  assertEquals([error.kind, error.message], ["disk", `${failure().message}. ${advice}`]);
 }

@@ -32,7 +32,10 @@ export async function moveLateUploads(
       { name, replaces: stamp, moved: true, more: removalFacts(from) },
     ], { isWhole: true });
     for (const { error } of refused.values()) {
-      log.warn(`The upload ${name} cannot follow its folder to ${to}: ${error}`);
+      log.warn(
+        `${name} was uploaded while its folder was moved to ${to}, and cannot be moved there: ${error}. ` +
+          "If it is still at the old path, move it with `ring move`",
+      );
     }
   }
 }

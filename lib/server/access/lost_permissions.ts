@@ -17,6 +17,7 @@ export async function closeLostPlace(backend: Files, name: string): Promise<void
   log.warn(() =>
     answer.status < 300
       ? `The permission of ${place} was damaged, so it is private now. If it was public, run: ring public ${place}`
-      : `The permission of ${place} is damaged, and cannot be stored: ${answer.error}. Run: ring private ${place}`
+      : `The permission of ${place} is damaged, so its files may be public now. This server cannot make them ` +
+        `private: ${answer.error}. Remove that cause, and run: ring private ${place}`
   );
 }

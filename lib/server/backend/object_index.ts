@@ -92,7 +92,11 @@ export class ObjectIndex {
     if (this.#look(entry) !== undefined || isLongerThan(entry, nameBytesMax)) return;
     const put = await receiveFile(this.#backend, { name: entry, size: 0 }, sourceOf(new Uint8Array(0)));
     const { answer: { status, error } } = await this.#backend.request(put);
-    if (status >= 300) log.warn(() => `S3 may list an object by another name: ${error ?? status}`);
+    if (status < 300) return;
+    log.warn(() =>
+      `Cannot record the S3 key of a file: ${error ?? status}. The file itself is not affected, but S3 may list it ` +
+      "by another name. If it does, upload it again"
+    );
   }
 
   async #remove(item: string): Promise<void> {

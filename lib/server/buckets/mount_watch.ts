@@ -51,7 +51,10 @@ export class MountWatch implements Job {
       if (failing !== undefined && Date.now() - failing.since >= failingMsMax) reported.set(folder, failing.since);
       if (reported.has(folder) === this.#reported.has(folder)) continue;
       if (reported.has(folder)) {
-        log.warn(`The store of ${quoteText(folder)} has failed for minutes: ${failing?.reason}`);
+        log.warn(
+          `The store of ${quoteText(folder)} has failed for minutes: ${failing?.reason}. The files of that mounted ` +
+            "folder are unavailable until the S3 store works again. Check it, and its access key",
+        );
       } else log.info(`The store of ${quoteText(folder)} answers again`);
     }
     this.#reported = reported;

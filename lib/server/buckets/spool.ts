@@ -56,7 +56,7 @@ export class Spool implements AsyncDisposable {
   async *chunks(): AsyncGenerator<Uint8Array> {
     for (let offset = 0; offset < this.#size;) {
       const chunk = await this.#file?.reader.read(offset);
-      if (!chunk?.length) throw new Error("The temporary file of an upload has ended early");
+      if (!chunk?.length) throw new Error("The temporary file of an upload has ended early; upload the file again");
       offset += chunk.length;
       yield chunk;
     }

@@ -68,7 +68,10 @@ export function keepHiddenChoice(
     else if (isNoted && !isChosen) Deno.removeSync(path);
     return isChosen;
   } catch (error) {
-    log.warn(`Cannot record in ${path} whether this server has --hidden: ${String(error)}`);
+    log.warn(
+      `Cannot record in ${path} whether this server has --hidden: ${String(error)}. The server continues. ` +
+        "Check the disk and the permissions of that folder",
+    );
     return isTold;
   }
 }

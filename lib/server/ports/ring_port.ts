@@ -107,7 +107,9 @@ export class RingPort {
           return;
         }
         // There are too many open files, or a connection was reset before it was accepted. Both are temporary.
-        log.warn(() => `Cannot accept a connection: ${messageOf(error)}`);
+        log.warn(() =>
+          `Cannot accept a connection: ${messageOf(error)}. This is usually temporary, and the server keeps listening`
+        );
         if (!this.#reduceConnections()) {
           await delay(acceptPauseMs);
         }

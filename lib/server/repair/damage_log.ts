@@ -37,7 +37,7 @@ export class DamageLog {
     const text = `${JSON.stringify(name)} was damaged or missing on this disk`;
     if (!isLost) {
       this.#lostNames.delete(name);
-      return log.warn(`${text}, and was repaired`);
+      return log.warn(`${text}, and was repaired. If this happens often, replace the disk`);
     }
     if (this.#lostNames.has(name) || this.#lostNames.size >= lostNamesMax) return;
     this.#lostNames.add(name);

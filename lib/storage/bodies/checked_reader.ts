@@ -71,7 +71,11 @@ export class CheckedReader implements BodyReader {
         hash?.update(chunk);
         const isRight = checksums?.match(chunk, position) ??
           (hash === undefined || position + length < last || hash.digest("hex") === sha256);
-        if (!isRight) throw new BodyDamagedError("Cannot read the content of a file: it is damaged on this disk");
+        if (!isRight) {
+          throw new BodyDamagedError(
+            "Cannot read the content of a file: it is damaged on this disk. Run `ring verify`",
+          );
+        }
       } catch (error) {
         if (isDamaged(error) && this.#isOpen) onDamage();
         throw error;

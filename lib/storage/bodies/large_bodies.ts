@@ -218,13 +218,17 @@ export class OpenFile implements UncheckedBody {
       this.#file.seekSync(position, Deno.SeekMode.Start);
       for (let filled = 0; filled < buffer.length;) {
         const count = await this.#file.read(buffer.subarray(filled));
-        if (count === null) throw new BodyDamagedError("Cannot read the content of a file: its end is missing");
+        if (count === null) {
+          throw new BodyDamagedError("Cannot read the content of a file: its end is missing. Run `ring verify`");
+        }
         filled += count;
       }
     } catch (error) {
       // Other servers have the body, so a bad sector does not stop this one.
       if (!isUnreadable(error)) throw error;
-      throw new BodyDamagedError("Cannot read the content of a file: the disk cannot read it", { cause: error });
+      throw new BodyDamagedError("Cannot read the content of a file: the disk cannot read it. Run `ring verify`", {
+        cause: error,
+      });
     }
   }
 

@@ -91,7 +91,7 @@ export function segmentsOf({ size, copies }: Table): readonly Segment[] {
 }
 
 function damaged(cause?: unknown): BodyDamagedError {
-  return new BodyDamagedError("Cannot read an older version: its delta file is damaged", { cause });
+  return new BodyDamagedError("Cannot read an older version: its delta file is damaged. Run `ring verify`", { cause });
 }
 
 function asDamage(error: unknown): unknown {

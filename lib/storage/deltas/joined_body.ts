@@ -60,7 +60,9 @@ export class JoinedBody implements UncheckedBody {
     } catch (error) {
       // Callers expect this error only when they open a body.
       if (!isTooManyOpenFiles(error)) throw error;
-      throw new BodyUnavailableError("Cannot read an older version: too many files are open", { cause: error });
+      throw new BodyUnavailableError("Cannot read an older version: too many files are open; try again", {
+        cause: error,
+      });
     }
   }
 
@@ -113,5 +115,5 @@ function removed(): BodyUnavailableError {
 }
 
 function incomplete(): BodyDamagedError {
-  return new BodyDamagedError("Cannot read an older version: a part of its delta is missing");
+  return new BodyDamagedError("Cannot read an older version: a part of its delta is missing. Run `ring verify`");
 }

@@ -15,7 +15,7 @@ testOnMachine(
     await eventually(() => second.stderr.includes("flags that this one lacks: --keep-versions\n"));
     await first.stop("SIGKILL");
     const again = await machine.startServer();
-    await eventually(() => again.stderr.includes("that it had before: --append-only --keep-versions 365d\n"));
+    await eventually(() => again.stderr.includes("that it had before: --append-only --keep-versions 365d. If"));
     // The command finds the file of the secret in the server's folder.
     const { code, stdout } = await machine.run(["status", "--check"]);
     assertMatch(stdout, /was started without its --keep-versions/);

@@ -41,7 +41,7 @@ Deno.test("a server that is not in the ring yet drops nothing", () => {
 Deno.test("tombstones are dropped by one request at a time", () => {
   const server = inRing("B");
   const first = server.collect();
-  const error = "Tombstones are being dropped already";
+  const error = "Tombstones are being dropped already; try again later";
   assertEquals(server.collectAnswerTo(server.collect()), { type: "GC", status: 503, error });
   surveyed(server, surveyOf(server, "B"));
   collected(server, { B: "stored" });

@@ -130,7 +130,7 @@ Deno.test("GET is answered 503 if no server that has the file can be reached", (
   const found = { record: recordOf("a", "text"), holder: idOf("C") };
   comeBack(server, { visited: everywhere, found });
   for (const fetch of server.jobs("fetch")) server.fetched(fetch, false);
-  const error = 'Cannot get "a" from any server that should have it';
+  const error = 'Cannot get "a" from any server that should have it; try again, or see `ring status`';
   assertEquals(server.answerTo(request), { type: "GET", item: "a", status: 503, error });
 });
 
@@ -342,7 +342,7 @@ Deno.test("GET of a file whose body is lost is answered 503 at once if no other 
   alone.disk.add(recordOf("a", "text"));
   alone.disk.lose("a", "body");
   const request = alone.ask({ type: "GET", item: "a", bodyLost: true });
-  const error = 'Cannot get "a" from any server that should have it';
+  const error = 'Cannot get "a" from any server that should have it; try again, or see `ring status`';
   assertEquals(alone.answerTo(request), { type: "GET", item: "a", status: 503, error });
 });
 

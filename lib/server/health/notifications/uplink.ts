@@ -66,7 +66,7 @@ export class Uplink {
     } catch (error) {
       const text = `Cannot connect to ${url.host} (--notify): ${messageOf(error)}`;
       if (!this.#hasWorked || signal.aborted) return log.debug(text);
-      if (this.#downSince === undefined) log.warn(`${text}. This machine may be offline`);
+      if (this.#downSince === undefined) log.warn(`${text}. This machine may be offline. The server keeps trying`);
       this.#failedAt = this.#options.now();
       this.#downSince ??= this.#failedAt;
     }

@@ -25,7 +25,10 @@ export class WorkedAddresses {
         if (parseAddress(address) !== undefined) this.#addresses.set(id, address);
       }
     } catch (error) {
-      log.warn(`Cannot read ${path}: ${String(error)}`);
+      log.warn(
+        `Cannot read ${path}, which has the last working addresses of the other servers: ${String(error)}. ` +
+          "The server continues with the addresses that they announce",
+      );
     }
   }
 
@@ -41,7 +44,10 @@ export class WorkedAddresses {
     try {
       if (this.#path) replaceFile(this.#path, [...this.#addresses].map((pair) => `${pair.join(" ")}\n`).join(""));
     } catch (error) {
-      log.warn(`Cannot write ${this.#path}: ${String(error)}`);
+      log.warn(
+        `Cannot save the last working addresses of the other servers in ${this.#path}: ${String(error)}. ` +
+          "The server continues. Check its disk",
+      );
     }
   }
 }
