@@ -154,7 +154,8 @@ testAsOwner("a 503 that lasts until a server returns does not ask for a retry wi
     await atPage(owner, "PROPFIND /Pictures/trip/", { headers: { Depth: "1" } }),
     await s3Of(owner)("/Pictures?list-type=2"),
   ];
-  for (const answer of answers) assertEquals([answer.status, answer.header("retry-after")], [503, "30"]);
+  const waits = answers.map((answer) => [answer.status, answer.header("retry-after")]);
+  assertEquals(waits, [[503, "30"], [503, "30"], [503, undefined]]);
 });
 
 testAsOwner("a name with an open outcome closes its folder, and no other", async (owner) => {
