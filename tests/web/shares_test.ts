@@ -235,7 +235,7 @@ testWithNet("people who are asked for files only add them, and replace nothing",
   const put = await site.ask({ method: "PUT", target: "/inbox/c", body: "c", headers: guest });
   assertEquals(put.status, 403);
   const other = await site.ask({ method: "PUT", target: "/_ring/add/c", body: "c", headers: owner });
-  assertStringIncludes(other.text, "Only people who were asked");
+  assertStringIncludes(other.text, "only through a share link that asks for files");
 });
 
 testWithNet("a receipt takes back the guest's own upload, and no other file or version", async () => {
