@@ -115,7 +115,7 @@ export async function backUpWithoutServer(machine: DebianMachine): Promise<void>
   await machine.type(`sudo mkdir -p /run/systemd/system/ring-backup.service.d
     printf '[Service]\\nRestartSec=2\\n' | sudo tee /run/systemd/system/ring-backup.service.d/quick.conf
     sudo systemctl stop ring`);
-  assertMatch(await install("nights"), /backup to \/srv\/100% \$ure\. .*\n.*Cannot tell the ring/);
+  assertMatch(await install("nights"), /backup to \/srv\/100% \$ure\. .*\n.*the ring does not know of it yet/);
   await machine.type("sudo systemctl start --no-block ring-backup");
   await machine.until("[ $(systemctl show --property=NRestarts --value ring-backup) -gt 0 ]");
   await machine.type("sudo systemctl start ring");

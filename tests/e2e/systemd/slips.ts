@@ -37,7 +37,7 @@ export async function correctSlips({ rented, home }: Record<"rented" | "home", D
 export async function forgetDomain(machine: DebianMachine): Promise<void> {
   await machine.type(`${install} --domain a.test --agree --acme https://127.0.0.1:14000/`);
   const output = await machine.type(`${install} --domain b.test=b/`);
-  const [, command] = /no longer has --domain a\.test.* type: (.*)/.exec(output) ?? [];
+  const [, command] = /no longer has --domain a\.test.* run: (.*)/.exec(output) ?? [];
   assert(command !== undefined, output);
   await machine.type(`${command} && sudo grep 'RING_DOMAIN="a.test b.test=b/"' /etc/ring.env`);
 }

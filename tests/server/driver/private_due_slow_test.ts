@@ -75,7 +75,7 @@ testAsOwner("the problem ends when the missing files are replaced or deleted", a
   await fill(owner, { "Notes/plan.txt": "third" });
   await owner.run("delete Films/2026/a.mp4");
   await eventually(async () => (await owner.context().status()).completeness?.lacking === 0);
-  assertNotMatch((await owner.run("status")).output, /lacks?\b/);
+  assertNotMatch((await owner.run("status")).output, /(?<!may )lacks?\b/);
 }, options);
 
 testAsOwner("the name of a purged file leaves the log", async (owner) => {

@@ -183,7 +183,7 @@ testAsOwner("a mirror names a .git that an undo leaves behind with an edited fil
   await play(mirrors, { commands: "mv code new", isOff: false });
   owner.save({ "b/new/1": "edited" });
   await mirrors.pass(1000);
-  const { output } = await owner.run(`${/undo \w+/.exec(mirrors.a.output)} --yes`);
+  const { output } = await owner.run(`${/(?<=ring )undo \w+/.exec(mirrors.a.output)} --yes`);
   await mirrors.pass(3000);
   assertRepositoryIn(mirrors, "new");
   assertMatch(mirrors.b.output, /new\/\.git stays behind.* code\//, output + mirrors.b.output);

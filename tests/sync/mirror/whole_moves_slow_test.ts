@@ -163,7 +163,7 @@ testAsOwner("the printed undo takes back a rename together with its edits", asyn
   await mirrors.pass(1000);
   const before = folderTexts(owner, "b");
   await renameWhileOff(mirrors, { commands: "mv old new; save new/1; rm new/2; mv new/3 new/three" });
-  await owner.run(`${/undo \w+/.exec(mirrors.a.output)} --yes`);
+  await owner.run(`${/(?<=ring )undo \w+/.exec(mirrors.a.output)} --yes`);
   await mirrors.pass(30_000);
   assertEquals(folderTexts(owner, "b"), before, mirrors.a.output + mirrors.b.output);
 });
