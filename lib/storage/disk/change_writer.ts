@@ -17,7 +17,7 @@ import type { StoreParts } from "./store_parts.ts";
  * How many records of a change are written to the table in one step: at first, at least, and at most. A long step
  * writes each page of the indexes less often, but blocks the event loop.
  */
-const appliedRecords = { first: 128, min: 32, max: 1280 };
+const appliedRecords = { first: 128, min: 32, max: 1024 };
 
 /**
  * How long such a step should take without visitors, in milliseconds. While so many files arrive that the log is long
