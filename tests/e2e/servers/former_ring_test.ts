@@ -81,7 +81,7 @@ for (const [answer, expected] of [["y", merged], ["", untouched]] as const) {
       program: ["bash", "-c", line, "sh", ...ringCommand()],
       env: { NO_COLOR: "1" },
     });
-    await joined.waitForLine(/Merge them\?/);
+    await joined.waitForLine(/Merge them into the ring/);
     await joined.waitForLine(/^ring \S+ -> \S+ -> /);
     await eventually(async () => (await shownAt(live)).join() === expected.join());
   }, needsProgram("script"));
