@@ -152,6 +152,7 @@ Deno.test({
     await site.ask("/missing");
     await site.ask({ method: "PUT", target: "/b", body: "1" });
     site.backend.activity.checkSeconds.add(0.002);
+    await eventually(() => site.backend.activity.traffic.connections === 0, { what: "the connections to close" });
     const answer = await site.ask("/_ring/metrics");
     assertEquals(answer.header("content-type"), "text/plain; version=0.0.4; charset=utf-8");
     const samples = parseMetrics(answer.text);
@@ -162,6 +163,7 @@ Deno.test({
     assertEquals(samples.get('ring_http_request_duration_seconds_bucket{le="+Inf"}'), 3);
     assertEquals(samples.get('ring_check_duration_seconds_bucket{le="0.001"}'), 0);
     assertEquals(samples.get('ring_check_duration_seconds_bucket{le="0.0025"}'), 1);
+    assertEquals(samples.get("ring_http_connections"), 1);
     assertEquals(samples.get('ring_members{status="alive"}'), 1);
     assertEquals(samples.get('ring_members{status="dead"}'), 1);
     assertEquals([samples.get("ring_files"), samples.get("ring_stored_bytes")], [2, 6]);
@@ -172,10 +174,6 @@ Deno.test({
       assert(samples.has(name), name);
     }
     assertStringIncludes(answer.text, "# TYPE ring_check_duration_seconds histogram\n");
-    // The connection of the previous request may still be closing.
-    const countConnections = async () =>
-      parseMetrics((await site.ask("/_ring/metrics")).text).get("ring_http_connections");
-    await eventually(async () => await countConnections() === 1, { what: "a single connection" });
   },
 });
 
