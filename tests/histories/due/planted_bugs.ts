@@ -74,6 +74,20 @@ export const dueFileBugs: readonly PlantedBug[] = [
     replace: "",
   },
   {
+    name: "a lone server that stores a due file takes its versions for complete",
+    rule: "wholeFolders",
+    file: "lib/server/driver/write_queue.ts",
+    find: " || (record.stamp === stamp && node.circle.length === 1)",
+    replace: "",
+  },
+  {
+    name: "a mirror overlooks the purge of a former name",
+    rule: "wholeFolders",
+    file: "lib/sync/mirror/observe/ancestry.ts",
+    find: "if (isPurged(entry, purge)) corrected.delete(entry);",
+    replace: "if (false) corrected.delete(entry);",
+  },
+  {
     name: "the trash restores an earlier file in the place of a due one",
     rule: "dueUndo",
     file: "lib/files/trash/trash.ts",

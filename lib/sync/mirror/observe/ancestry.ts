@@ -15,7 +15,7 @@ import { forEachInTurns } from "../../../runtime/turn.ts";
 import { thinnedTo } from "../../../storage/versions/version_rules.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import { type Entry, isOverlooked, seriesOf } from "../plan.ts";
-import { findFormerVersions } from "./former_names.ts";
+import { findFormerVersions, listFormerNames } from "./former_names.ts";
 import { askEach, findPurge, listVersions } from "./ring_versions.ts";
 
 /** An entry whose local file differs from the ring's record. */
@@ -45,6 +45,8 @@ export async function withAncestry(entries: readonly Entry[], parts: MirrorParts
       const unrelated = open.filter((entry) => corrected.get(entry)?.descent === "unrelated")
         .map((entry) => ({ entry, name: entry.name, sha256: entry.local.sha256 }));
       for (const [{ entry }] of await findFormerVersions(unrelated, { client, parts })) corrected.delete(entry);
+      const purges = askEach(listFormerNames(unrelated, parts), ({ item }) => findPurge(client, item));
+      for await (const [{ file: { entry } }, purge] of purges) if (isPurged(entry, purge)) corrected.delete(entry);
     });
   }
   return entries.map((entry) => corrected.get(entry) ?? entry);
@@ -67,8 +69,7 @@ async function checkVersions(client: RingClient, entry: Contested): Promise<Entr
   if (isKept && !isOverlooked(entry)) return entry;
   // A new mirror does not know earlier deletions, and so seems to overlook the write that they have deleted.
   const ended: Entry = { ...entry, descent: "deleted" };
-  const purge = await findPurge(client, remote.name);
-  if (purge !== undefined && purge.stamp > synced.stamp) return ended;
+  if (isPurged(entry, await findPurge(client, remote.name))) return ended;
   const isDeleted = later.some((one) => one.deleted && !isOverlooked({ ...entry, remote: one }));
   if (isKept || later.some((one) => seriesOf(one)?.after === synced.stamp)) return isDeleted ? ended : entry;
   // Versions end in the order of their age, unless a file has very many.
@@ -76,6 +77,11 @@ async function checkVersions(client: RingClient, entry: Contested): Promise<Entr
   const isUnknown = (hasOlder && !await hasSkipped(client, { stamp: synced.stamp, next: later.at(-1) ?? remote })) ||
     (!remote.deleted && await isComplete(client, { name: remote.name, since: synced.stamp }));
   return isUnknown ? { ...entry, descent: "unrelated" } : isDeleted ? ended : entry;
+}
+
+/** Whether a purge has removed the version of the state, so that its absence is no sign of a conflict. */
+function isPurged({ synced }: Entry, purge: FileRecord | undefined): boolean {
+  return purge !== undefined && synced !== undefined && purge.stamp > synced.stamp;
 }
 
 /** Whether the server may lack the version of `stamp` before `next`: a full one skips versions, and keeps older ones. */

@@ -48,17 +48,22 @@ export async function findFormerVersions<File extends { readonly name: string; r
   files: readonly File[],
   { client, parts }: { client: RingClient; parts: MirrorParts },
 ): Promise<ReadonlyMap<File, string>> {
-  const formerNamesOf = indexFormerNames(new FolderIdentities(parts).findRenamings(files.map(({ name }) => name)));
-  const pairs = files.flatMap((file) => [...formerNamesOf(file.name)].map((old) => ({ file, old })));
-  const found = await Array.fromAsync(askEach(pairs, ({ file: { name, sha256 }, old }) => {
+  const found = await Array.fromAsync(askEach(listFormerNames(files, parts), ({ file: { name, sha256 }, item }) => {
     const stamp = parts.state.findFile(name)?.stamp;
-    return findVersion(
-      client,
-      parts.ring.nameInRing(old),
-      (one) => one.stamp === stamp && one.sha256 === sha256 && !one.deleted,
-    );
+    return findVersion(client, item, (one) => one.stamp === stamp && one.sha256 === sha256 && !one.deleted);
   }));
   return new Map(found.flatMap(([{ file }, version]) => version ? [[file, version.name]] : []));
+}
+
+/** Pairs each of these files with each of its former names in the ring. */
+export function listFormerNames<File extends { readonly name: string }>(
+  files: readonly File[],
+  parts: MirrorParts,
+): readonly { file: File; item: string }[] {
+  const formerNamesOf = indexFormerNames(new FolderIdentities(parts).findRenamings(files.map(({ name }) => name)));
+  return files.flatMap((file) =>
+    [...formerNamesOf(file.name)].map((old) => ({ file, item: parts.ring.nameInRing(old) }))
+  );
 }
 
 function indexFormerNames(renamings: readonly Renaming[]): (name: string) => ReadonlySet<string> {
