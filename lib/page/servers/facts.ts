@@ -129,7 +129,7 @@ export function describeServer(server: ServerFacts, format: (time: number) => st
   const moment = since === undefined ? "" : ` since ${format(since)}`;
   switch (state) {
     case "dead":
-      return `silent${moment}`;
+      return `down${moment}`;
     case "left":
       return since === undefined ? "has left" : `left ${format(since)}`;
     case "full":

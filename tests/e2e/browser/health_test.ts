@@ -23,9 +23,9 @@ Deno.test({
       assertEquals(await page.locator("#state details[open]").count(), 2);
       await page.click("#tabs a:text('Servers')");
       for (const { text, has } of ring.health.servers) {
-        await watched.waitForText("#servers-list", has === "unknown" ? "4045silent" : text);
+        await watched.waitForText("#servers-list", has === "unknown" ? "4045down" : text);
       }
-      assertEquals((await page.innerText("#servers-list .dead")).match(/silent|unknown|answer/g), ["silent"]);
+      assertEquals((await page.innerText("#servers-list .dead")).match(/down|unknown|answer/g), ["down"]);
       for (const [width, height] of [[1440, 900], [390, 844]] as const) {
         await page.setViewportSize({ width, height });
         await watched.assertAccessible();

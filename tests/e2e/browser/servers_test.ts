@@ -57,7 +57,7 @@ Deno.test({
       ring.servers[7]!.status = "dead";
       ring.tellLists();
       await page.click("#tabs a:text('Servers')");
-      await watched.waitForText("#servers-list li:first-child", "4050silent since");
+      await watched.waitForText("#servers-list li:first-child", "4050down since");
       await watched.waitForText("#servers-picture .centre", "11 of 12");
       assertEquals(await page.locator("#servers-picture .arrow").count(), 11);
       await page.click(".what summary");

@@ -82,7 +82,7 @@ Deno.test({
       ring.tellLists();
       await watched.waitForText("#state h1", ":4050 does not answer");
       const dead = watched.page.locator("#picture .server.dead");
-      assertMatch(await dead.getAttribute("aria-label") ?? "", /^4050 silent since \d\d:\d\d$/);
+      assertMatch(await dead.getAttribute("aria-label") ?? "", /^4050 down since \d\d:\d\d$/);
       const after = await settledPlaces(watched);
       assertEquals(after.filter((place) => !before.includes(place)).length, 1);
       assert(Math.abs(angleOf(after[7] ?? "") - angleOf(before[7] ?? "")) < 0.01);
