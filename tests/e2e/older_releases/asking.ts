@@ -7,6 +7,7 @@ import { webUrl } from "../web_front.ts";
 export interface ServerStatus {
   readonly id: string;
   readonly digest: string;
+  readonly undoBytes?: number;
   readonly members: readonly { readonly id: string; readonly status: string }[];
 }
 

@@ -163,8 +163,8 @@ testReleases(
   "servers stop comparing their files when all are equal, even with a released server in the ring",
   async (machine, then) => {
     const quick = ["--check-interval", "200ms"];
-    const servers = [await machine.startServer(quick)];
-    servers.push(await machine.startServer(["--prev-port", "4043", ...quick]));
+    const first = await machine.startServer(quick);
+    const servers = [first, await machine.startServer(["--prev-port", "4043", ...quick])];
     await waitForRing(servers);
     const put = async (server: ServerProcess, name: string) => {
       await putOverWeb(server, name, new TextEncoder().encode(name));
@@ -175,11 +175,14 @@ testReleases(
     for (const server of servers) {
       for (const other of servers) await put(server, `${server.port}-${other.port}`);
     }
-    // Today's servers change these files at one moment, which released servers do not support.
+    // Today's servers change these files at one moment, which the oldest releases do not support. A server learns that
+    // from their first CHECK, and refuses a change that has begun before it.
+    const canUndo = !releasesWithoutUndo.includes(then.release);
+    await eventually(async () => canUndo || (await fetchStatus(first)).undoBytes === undefined, { what: "a CHECK" });
     await Deno.mkdir(machine.path("folder"));
     for (const name of ["a", "b"]) await Deno.writeTextFile(machine.path(`folder/${name}`), name);
-    const folder = await servers[0]?.runClient(["--put", "folder/"]);
-    assertEquals(folder?.code, 0, folder?.stderr);
+    const folder = await first.runClient(["--put", "folder/"]);
+    assertEquals(folder.code, 0, folder.stderr);
     for (const server of servers) {
       for (const other of servers) {
         const deleted = await fetch(webUrl(server, `${other.port}-${server.port}`), { method: "DELETE" });
