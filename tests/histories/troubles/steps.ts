@@ -211,7 +211,8 @@ const forget: TroubleKind = {
       if (home.unfinishedSources.has(server)) home.missing ??= { knownTo: new Set() };
       if (only.length === 0) return {};
       for (const { faults } of ring.live) faults.loseHeldBodies();
-      home.missing = { knownTo: new Set(only.some((name) => home.listed.has(name)) ? ring.live : []) };
+      const informed = ring.live.filter(({ faults }) => faults.stall !== "records");
+      home.missing = { knownTo: new Set(only.some((name) => home.listed.has(name)) ? informed : []) };
       noteWorse(texts.missing, { home, status });
       return {};
     };
