@@ -16,7 +16,7 @@ import { startServer } from "../../lib/server/server.ts";
 import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import type { Store } from "../../lib/storage/store.ts";
 import type { Domain } from "../../lib/web/web_options.ts";
-import { useOwnPorts } from "../support/free_port.ts";
+import { freePort, useOwnPorts } from "../support/free_port.ts";
 import { isGranted } from "../support/permission.ts";
 import { hasManyLoopbacks } from "../support/system.ts";
 import { hurry, skip, waitUntil } from "./clock.ts";
@@ -167,7 +167,9 @@ export class Server {
       this.faults.applyToNextStart();
       resolve(opened);
     };
-    if (this.#options.port !== 0) skip(restartMs);
+    // The system could give a port of its own choice to the web server of another member, while this one is off.
+    if (this.#options.port === 0) this.#options = { ...this.#options, port: freePort(ip) };
+    else skip(restartMs);
     this.#page = undefined;
     const onPage = (url: string) => {
       const page = new URL(url);
@@ -184,7 +186,6 @@ export class Server {
     server.finished.catch((error) => {
       if (!(error instanceof KilledError)) this.crashes.push(`${this.name} has ended: ${error}`);
     });
-    this.#options = { ...this.#options, port: Number(server.address.split(":")[1]) };
     const url = new URL(server.web ?? "");
     this.#running = { server, store: await store, url, web: new WebService(url) };
   }
