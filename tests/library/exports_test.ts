@@ -1,4 +1,4 @@
-/** The modules that ring offers to programs: docs/versions.md promises that these names stay. */
+/** The modules that ring offers to programs: docs/changelog.md promises that these names stay. */
 import { assertEquals } from "@std/assert";
 import config from "../../deno.json" with { type: "json" };
 import * as client from "../../lib/client/client.ts";

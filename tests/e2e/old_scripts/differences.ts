@@ -13,7 +13,7 @@ export type Patch = readonly [file: string, from: string | RegExp, to: string];
 interface Difference {
   /** The last release that behaves differently. */
   readonly release: LastRelease;
-  /** In the words of docs/versions.md, which says what to type. */
+  /** In the words of docs/changelog.md, which says what to type. */
   readonly what: string;
   readonly reason: "wrong result" | "leak" | "now a success" | "releases disagree";
   /** The command of a scene, and the facts that it has to give now. */

@@ -40,8 +40,8 @@ for (const release of lastReleases) {
   }
 }
 
-Deno.test("the upgrade notes have every difference that can break a script", needs("read"), () => {
-  const notes = readPage("docs/versions.md").replaceAll(/\s+/g, " ");
+Deno.test("the changelog has every difference that can break a script", needs("read"), () => {
+  const notes = readPage("docs/changelog.md").replaceAll(/\s+/g, " ");
   for (const { what, reason } of differences) if (reason !== "now a success") assertStringIncludes(notes, what);
 });
 
