@@ -23,7 +23,9 @@ Deno.test(
     // The table of abilities lists all releases. The protocols tus and OCI have version numbers of their own.
     const exempt = /\/(abilities|tus|resumable_upload|image)\.ts$/;
     const sources = textsIn("lib/").filter(([path]) => !exempt.test(path));
-    assertEquals(sources.filter(([, text]) => text.includes(project.version)).map(([path]) => path).toArray(), []);
+    // A part of an IP address is no release number.
+    const number = new RegExp(`(?<![\\d.])${RegExp.escape(project.version)}(?!\\.?\\d)`);
+    assertEquals(sources.filter(([, text]) => number.test(text)).map(([path]) => path).toArray(), []);
     const readme = ["README.md", Deno.readTextFileSync(new URL("README.md", root))];
     for (const [path, text = ""] of [readme, ...textsIn("docs/")]) {
       for (const [, number] of text.matchAll(/ring-server\S*?[-_:](\d+\.\d+\.\d+)/g)) {

@@ -11,7 +11,7 @@ import { countDeltas, deltaCount, olderVersions } from "./older_versions.ts";
 import { programAt, type Release, testReleases, unpack } from "./release.ts";
 
 /** The first release that stores differences, and those since 1.0.0. */
-const withDeltas = { only: ["a824f753", "c5a9f00d", "95fd062a", "bf8c8f81", "068f894a"] } as const;
+const withDeltas = { only: ["a824f753", "c5a9f00d", "95fd062a", "bf8c8f81", "068f894a", "bd75c9a2"] } as const;
 
 const expected = olderVersions();
 

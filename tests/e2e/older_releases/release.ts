@@ -30,6 +30,7 @@ export const releases = [
   "95fd062a",
   "bf8c8f81",
   "068f894a",
+  "bd75c9a2",
 ] as const;
 
 /** The releases that have mirrors, and a household in their archive. */
@@ -42,6 +43,7 @@ export const releasesWithHousehold: readonly Release[] = [
   "95fd062a",
   "bf8c8f81",
   "068f894a",
+  "bd75c9a2",
 ];
 
 /** The releases that change files one by one, so that a ring with one of them cannot undo a command. */
