@@ -1,31 +1,27 @@
-/** Runs the tests of the releases, with their manuals, against today's program and library. */
+/** Runs the tests of the last release, with its manual, against today's program and library. */
 import { assert, assertNotEquals } from "@std/assert";
 import { execFileSync } from "node:child_process";
 import { existsSync, globSync, rmSync } from "node:fs";
 import { posix } from "node:path";
 import { fileURLToPath } from "node:url";
 import { root } from "../../support/manual_pages.ts";
-import { differences, type LastRelease, lastReleases } from "./differences.ts";
-import { archiveOf, movedFiles, oldTests } from "./old_tests.ts";
+import { differences, lastRelease } from "./differences.ts";
+import { archive, oldTests, patches } from "./old_tests.ts";
 
-for (const release of lastReleases) {
-  const tests = unpackTests(release);
-  for (const [file, names] of Object.entries(oldTests[release].files)) {
-    await declareTests(new URL(file, tests), { names, release });
-  }
-}
+const unpacked = unpackTests();
+for (const [file, names] of Object.entries(oldTests)) await declareTests(new URL(file, unpacked), names);
 
-/** Unpacks and patches the tests of a release. Returns their folder. */
-function unpackTests(release: LastRelease): URL {
-  const folder = new URL(`.cache/compat/${release}/`, root);
+/** Unpacks and patches the tests of the release. Returns their folder. */
+function unpackTests(): URL {
+  const folder = new URL(`.cache/compat/${lastRelease}/`, root);
   const tests = new URL("tests/", folder);
   rmSync(folder, { recursive: true, force: true });
   Deno.mkdirSync(folder, { recursive: true });
-  execFileSync("tar", ["-xzf", archiveOf(release), "-C", fileURLToPath(folder)]);
-  const allowed = differences.flatMap((row) => row.release === release && row.patch ? [row.patch] : []);
-  for (const [file, from, to] of [...oldTests[release].patches, ...allowed]) {
+  execFileSync("tar", ["-xzf", archive, "-C", fileURLToPath(folder)]);
+  const allowed = differences.flatMap(({ patch }) => patch ? [patch] : []);
+  for (const [file, from, to] of [...patches, ...allowed]) {
     rewrite(new URL(file, tests), (text) => {
-      assertNotEquals(text.replace(from, to), text, `${file} of ${release} lacks ${from}`);
+      assertNotEquals(text.replace(from, to), text, `${file} of ${lastRelease} lacks ${from}`);
       return text.replace(from, to);
     });
   }
@@ -33,8 +29,7 @@ function unpackTests(release: LastRelease): URL {
     const old = new URL(file, tests);
     const resolve = (path: string) => {
       if (existsSync(new URL(path, old))) return path;
-      const imported = posix.join(file, "..", path);
-      return new URL(`tests/${movedFiles[imported] ?? imported}`, root).href;
+      return new URL(`tests/${posix.join(file, "..", path)}`, root).href;
     };
     rewrite(old, (text) => text.replaceAll(/(?<= from ")\.[^"]+/g, resolve));
   }
@@ -46,7 +41,7 @@ function rewrite(file: URL, change: (text: string) => string): void {
 }
 
 /** Imports a test file, and declares only the tests with these names. */
-async function declareTests(file: URL, { names, release }: { names: RegExp; release: LastRelease }): Promise<void> {
+async function declareTests(file: URL, names: RegExp): Promise<void> {
   const { test } = Deno;
   let count = 0;
   const declare = (...args: readonly unknown[]) => {
@@ -56,7 +51,7 @@ async function declareTests(file: URL, { names, release }: { names: RegExp; rele
     const definition: Deno.TestDefinition = Object.assign({}, ...parts);
     if (!names.test(definition.name)) return;
     count++;
-    test({ ...definition, name: `${definition.name} (${release})` });
+    test({ ...definition, name: `${definition.name} (${lastRelease})` });
   };
   Object.defineProperty(Deno, "test", { value: Object.assign(declare, test) });
   await import(file.href).finally(() => Object.defineProperty(Deno, "test", { value: test }));

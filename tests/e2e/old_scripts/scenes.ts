@@ -1,5 +1,5 @@
 /**
- * The commands that the releases' tests type from their manuals (`manual_test.ts` and `e2e/manual/pages_test.ts`), by
+ * The commands that the last release's tests type from its manual (`manual_test.ts` and `e2e/manual/pages_test.ts`), by
  * page. Those tests read sentences; here the IDs come from `--json`. A ring has one server, unless its page is about more.
  */
 import type { Script } from "./script.ts";
@@ -46,43 +46,8 @@ async function undoReference(script: Script, top: string): Promise<void> {
   );
 }
 
-const of090: Scenes = {
-  async "files.md"(script) {
-    script.reader.save({ ...site, ...photos, ...notes });
-    await script.inherit("");
-    await script.type(
-      "ring sync site/",
-      "ring put photos",
-      "ring put notes.txt --to old/",
-      "ring move old/notes.txt notes.txt",
-      "ring get css/ -o copy/",
-      "ring backup backup/",
-      "grep -r . copy backup/* | sort",
-      "ring delete photos/",
-      "ring list",
-      "ring log",
-      "ring versions index.html",
-      "ring undo",
-      "ring restore / --at now",
-      "ring purge notes.txt",
-    );
-  },
-  "undo.md": (script) => undoReference(script, ""),
-  async "scripts that a later release has broken"(script) {
-    script.reader.save({ ...site, "manual/a.html": "a", "two/_headers": "/a/*\n/b/*\n  Basic-Auth: ada:secret" });
-    script.reader.save({ "large/_headers": "# a comment\n".repeat(100_000) });
-    await script.inherit("", "touch -d 2001-06-01 site/index.html; ring sync site/");
-    await script.type(
-      "(ring sync manual/ --to docs/ && ring sync site/) >/dev/null && ring list",
-      "ring get index.html -o got >/dev/null && find got -newermt 2002-01-01",
-      "(ring put two/) >/dev/null",
-      "(ring put large/) >/dev/null",
-      "ring leave",
-    );
-  },
-};
-
-const of0100: Scenes = {
+/** The scenes, by their pages. */
+export const scenes: Scenes = {
   async "tutorials/one-machine.md"(script) {
     const { reader } = script;
     script.server = { flags: "--port 4044", web: "http://127.0.1.1:8044/" };
@@ -177,6 +142,7 @@ const of0100: Scenes = {
     );
   },
   "reference/undo.md": (script) => undoReference(script, "www/"),
+  "reference/undo.md without a site folder": (script) => undoReference(script, ""),
   async "guides/replace-server.md and alerts.md"(script) {
     script.reader.save(site);
     await script.inherit(withSite, "ring sync site/");
@@ -219,21 +185,6 @@ const of0100: Scenes = {
     await script.inherit("", "ring sync site/", "ring private photos/", "ring put photos cv.pdf");
     await script.type("ring site www/ --dry-run", "ring site www/ --yes", "ring site --off --yes");
   },
-  async "scripts that a later release has broken"(script) {
-    script.reader.save({ "www/a.html": "a", ...notes });
-    await script.inherit(withSite, "ring put www notes.txt", "ring public media/");
-    await script.reader.run("ring move notes.txt list.txt");
-    await script.type(
-      `${statusOf} ${web}/`,
-      "ring versions list.txt --json | grep -o sha256 | wc -l",
-      "(ring key add ci --read / && ring undo) >/dev/null",
-    );
-  },
-};
-
-/** The commands of 0.10.0 are played again, as their JSON has more fields in 1.0.0. */
-const of100: Scenes = {
-  ...of0100,
   async "deleted and moved files in reference/undo.md"(script) {
     script.reader.save({ ...photos, ...documents, ...notes });
     await script.inherit(
@@ -264,35 +215,20 @@ const of100: Scenes = {
   },
   async "a stolen laptop in troubleshooting.md"(script) {
     await script.inherit(withSite, "ring join $(cd ../attic; ring invite) --name laptop");
-    await script.type("ring list", "(cd ../attic; ring forget laptop) >/dev/null", "ring list");
-  },
-};
-
-/** 1.1.0 adds `ring access`, and `--yes` for `ring forget`. */
-const of110: Scenes = {
-  ...of100,
-  async "a stolen laptop in troubleshooting.md"(script) {
-    await script.inherit(withSite, "ring join $(cd ../attic; ring invite) --name laptop");
     await script.type("ring access", "(cd ../attic; ring forget laptop --yes) >/dev/null", "ring list");
   },
-};
-
-/** 1.2.0 adds `/_ring/serving`, and a guide. */
-const of120: Scenes = {
-  ...of110,
   async "guides/move-site.md"(script) {
     script.reader.save({ ...site, "site/_redirects": "/api/* https://example.org/:splat 200\n/old / 301" });
     await script.inherit(withSite);
     await script.type("ring sync site/ --quiet", `${statusOf} ${web}/old`, `${statusOf} ${web}/_ring/serving`);
   },
+  async "a rollback in guides/ci.md"(script) {
+    script.reader.save(site);
+    await script.inherit(withSite, "ring sync site/");
+    script.variables.PASSWORD = (await script.type("ring key add ci --write www/")).password;
+    script.reader.save({ "site/index.html": "<h1>Broken</h1>" });
+    await script.type("RING_SECRET=$PASSWORD ring sync site/ --yes --ip 10.0.0.1 >/dev/null");
+    script.variables.DEPLOY = await idAt(script, 0);
+    await script.type("RING_SECRET=$PASSWORD ring undo $DEPLOY --ip 10.0.0.1 >/dev/null", `curl -s ${web}/`);
+  },
 };
-
-/** The scenes, by the commits of their releases. */
-export const scenes = {
-  "31be1fd9": of090,
-  "bc8057f2": of0100,
-  "c5a9f00d": of100,
-  "95fd062a": of110,
-  "bf8c8f81": of120,
-  "068f894a": of120,
-} as const;

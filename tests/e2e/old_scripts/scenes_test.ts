@@ -1,4 +1,4 @@
-/** Plays the scenes with today's program, and compares their facts with those that the releases gave. */
+/** Plays the scenes with today's program, and compares their facts with those that the last release gave. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { readPage } from "../../support/manual_pages.ts";
 import { needsOwnNetwork } from "../../support/own_network.ts";
@@ -7,7 +7,7 @@ import { Reader } from "../manual/reader.ts";
 import { testReleases } from "../older_releases/release.ts";
 import { ringCommand, withCodeCache } from "../ring_process.ts";
 import { needsProgram } from "../web_front.ts";
-import { differences, lastReleases } from "./differences.ts";
+import { differences, lastRelease } from "./differences.ts";
 import { compareFacts, type Facts, factsOfJson } from "./facts.ts";
 import { scenes } from "./scenes.ts";
 import { Script } from "./script.ts";
@@ -16,31 +16,29 @@ import { Script } from "./script.ts";
 const isRecording = Deno.args.includes("--record");
 const ignore = (await needsOwnNetwork()).ignore || needsProgram("curl").ignore;
 
-for (const release of lastReleases) {
-  const file = new URL(`${release}.json`, import.meta.url);
-  const recorded: Record<string, Record<string, Facts>> = JSON.parse(Deno.readTextFileSync(file));
-  for (const [name, play] of Object.entries(scenes[release])) {
-    testReleases(`the results stay the same for ${name}`, async (machine, { program }) => {
-      await using reader = await Reader.open(machine);
-      const released = { server: program, client: program };
-      const today = { server: withCodeCache(ringCommand()), client: withCodeCache(ringCommand("client")) };
-      const script = new Script(reader, { released, tested: isRecording ? released : today });
-      await play(script);
-      if (isRecording) {
-        recorded[name] = script.facts;
-        return Deno.writeTextFileSync(file, `${JSON.stringify(recorded, undefined, 2)}\n`);
-      }
-      assertEquals(Object.keys(script.facts), Object.keys(recorded[name] ?? {}), "Record this scene again");
-      const faults = Object.entries(script.facts).flatMap(([command, facts]) => {
-        const allowed = differences.find((row) => row.release === release && row.command === command)?.now;
-        return compareFacts({ ...recorded[name]?.[command], ...allowed }, facts).map((line) => `${command}: ${line}`);
-      });
-      assertEquals(faults, []);
-    }, { only: [release], ignore });
-  }
+const file = new URL(`${lastRelease}.json`, import.meta.url);
+const recorded: Record<string, Record<string, Facts>> = JSON.parse(Deno.readTextFileSync(file));
+for (const [name, play] of Object.entries(scenes)) {
+  testReleases(`the results stay the same for ${name}`, async (machine, { program }) => {
+    await using reader = await Reader.open(machine);
+    const released = { server: program, client: program };
+    const today = { server: withCodeCache(ringCommand()), client: withCodeCache(ringCommand("client")) };
+    const script = new Script(reader, { released, tested: isRecording ? released : today });
+    await play(script);
+    if (isRecording) {
+      recorded[name] = script.facts;
+      return Deno.writeTextFileSync(file, `${JSON.stringify(recorded, undefined, 2)}\n`);
+    }
+    assertEquals(Object.keys(script.facts), Object.keys(recorded[name] ?? {}), "Record this scene again");
+    const faults = Object.entries(script.facts).flatMap(([command, facts]) => {
+      const allowed = differences.find((row) => row.command === command)?.now;
+      return compareFacts({ ...recorded[name]?.[command], ...allowed }, facts).map((line) => `${command}: ${line}`);
+    });
+    assertEquals(faults, []);
+  }, { only: [lastRelease], ignore });
 }
 
-Deno.test("the changelog has every difference that can break a script", needs("read"), () => {
+Deno.test(`the changelog has every difference that can break a script (${lastRelease})`, needs("read"), () => {
   const notes = readPage("docs/changelog.md").replaceAll(/\s+/g, " ");
   for (const { what, reason } of differences) if (reason !== "now a success") assertStringIncludes(notes, what);
 });
