@@ -48,6 +48,8 @@ export interface Route {
   readonly ports?: "site" | "all";
   /** Whether a ticket in the query replaces the login: browsers send no password with a stream of another origin. */
   readonly takesTicket?: true;
+  /** Whether its answer names no files, so that a ring without a secret sends it under any host name. */
+  readonly hasNoNames?: true;
   /** Whether it takes files. The site's address of a ring with a site folder does not. */
   readonly isUpload?: true;
   /** Whether only a ring with a secret has it. */
@@ -112,7 +114,13 @@ export const routes: readonly Route[] = [
   },
   { path: "_ring/locks.json", ...forReaders, handle: report((control) => control.listLocks()) },
   { path: "_ring/events", ...forReaders, takesTicket: true, handle: (routes, call) => routes.listen(call) },
-  { path: "_ring/metrics", ...forReaders, forKeys: readsAll, handle: (routes, call) => routes.metrics(call) },
+  {
+    path: "_ring/metrics",
+    ...forReaders,
+    forKeys: readsAll,
+    hasNoNames: true,
+    handle: (routes, call) => routes.metrics(call),
+  },
 
   // Older versions, previews, links and mirrors.
   { path: "_ring/log.json", ...forWriters, forKeys: writesAll, handle: past(replyWithLog) },

@@ -208,12 +208,17 @@ export class HttpConnection {
   }
 }
 
+/** The `Host` of a request that names none. Without a secret, `/_ring/` refuses the site's name. */
+export function defaultHostFor(target: string): string {
+  return target.startsWith("/_ring") ? "localhost" : "ring.test";
+}
+
 /** The bytes of a request, with a `Host` and the length of its body. */
 export function encodeRequest(request: HttpRequest): Uint8Array {
   const { method = "GET", target, headers = {}, version = "1.1" } = request;
   const body = typeof request.body === "string" ? encoder.encode(request.body) : request.body;
   const fields = Object.entries({
-    Host: "ring.test",
+    Host: defaultHostFor(target),
     ...(body === undefined ? {} : { "Content-Length": String(body.length) }),
     ...headers,
   });

@@ -40,7 +40,7 @@ testWithNet("with a port for /_ring/, a preview is at the port of the files", as
   const opened = await site.ask(target);
   assertEquals([opened.status, opened.header("location")], [303, "../../../../a/"]);
   const elsewhere = await site.askRing(target);
-  assertEquals(elsewhere.header("location"), `http://ring.test:${site.port}/a/`);
+  assertEquals(elsewhere.header("location"), `http://localhost:${site.port}/a/`);
   assertMatch(elsewhere.header("set-cookie") ?? "", /^ring_preview=a{64}; Max-Age=5; /);
   const headers = { "Cookie": cookie };
   assertEquals((await site.ask({ target: "/a/new.html", headers })).text, "new");

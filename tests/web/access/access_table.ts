@@ -36,6 +36,7 @@ import { sha256Of } from "../../../lib/storage/body.ts";
 import { callHandler, prepareReply, releaseReply } from "../../../lib/web/http/reply.ts";
 import { Site } from "../../../lib/web/site.ts";
 import type { Side, WebOptions } from "../../../lib/web/web_options.ts";
+import { defaultHostFor } from "../exchange.ts";
 import { FakeBackend } from "../fake_backend.ts";
 import { signedRequest } from "../s3/s3_client.ts";
 
@@ -312,7 +313,7 @@ async function answer(
     method,
     url: target,
     body: bytes,
-    headers: { host: "ring.test", ...length, ...headers },
+    headers: { host: defaultHostFor(target), ...length, ...headers },
     socket: { remoteAddress: address } as Socket,
   };
   const reply = await callHandler((request) => site.handle(request, side), request);

@@ -31,7 +31,7 @@ testWithNet("/_ring/at/TIME/NAME returns a file as it was, in a sandbox", async 
   assertEquals(answer.header("cache-control"), "private, no-store");
   assertEquals(answer.header("content-security-policy"), "sandbox");
   assertEquals(answer.header("x-content-type-options"), "nosniff");
-  assertEquals(answer.header("link"), `<http://ring.test:${site.port}/${path}>; rel="original"`);
+  assertEquals(answer.header("link"), `<http://localhost:${site.port}/${path}>; rel="original"`);
   assertEquals((await site.ask(at(1500))).text, "<p>two");
   assertEquals((await site.ask({ method: "HEAD", target: at(1500) })).status, 200);
   assertEquals((await site.ask(at(2500))).status, 404);

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { makeLoginUrl } from "../../../lib/protocol/wire/token.ts";
 import { allAttemptsMax, Attempts, attemptsMax, attemptsMs } from "../../../lib/web/auth/authorization.ts";
+import { routes } from "../../../lib/web/routes.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
@@ -363,6 +364,48 @@ testWithNet(
     assertEquals((await put(locked, evil)).status, 201, "the secret permits the write");
   },
 );
+
+testWithNet("without a secret, /_ring/ shows no names under a foreign host name (DNS rebinding)", async () => {
+  await using site = await openSite({}, { "diary.txt": "dear" });
+  const paths = routes.filter(({ right, hasNoNames }) => right !== "none" && !hasNoNames);
+  for (const Host of ["evil.test", "evil.test.:80", "localhost.evil.test", "nas.lan.evil.test", "a b"]) {
+    for (const { path, methods } of paths.filter(({ needsSecret }) => !needsSecret)) {
+      for (const method of methods.split(", ").filter((method) => method !== "OPTIONS")) {
+        // Over plain HTTP, a page sends no `Origin` with a GET or a HEAD to its own origin.
+        const headers = { Host, ...!["GET", "HEAD"].includes(method) && { Origin: `http://${Host}` } };
+        const { status } = await site.ask({ method, target: `/${path}`, headers });
+        assert(status === 403 || (status === 400 && Host === "a b"), `${method} ${path} at ${Host}: ${status}`);
+      }
+    }
+  }
+  for (const target of ["/", "/_ring/"]) {
+    const answer = await site.ask({ target, headers: { Host: "evil.test", Accept: "text/html" } });
+    assertMatch(answer.text, /--site-url/);
+  }
+});
+
+testWithNet("without a secret, the site, health checks and the writes of programs accept any host name", async () => {
+  await using site = await openSite({}, { "a": "abc" });
+  const headers = { Host: "ring.example.org" };
+  for (const path of ["", "a", "_ring/health", "_ring/ready", "_ring/serving", "_ring/metrics"]) {
+    const [named, local] = [await site.ask({ target: `/${path}`, headers }), await site.ask(`/${path}`)];
+    assertEquals([named.status, named.status === 403], [local.status, false], path);
+  }
+  assertEquals((await site.ask({ method: "PROPFIND", target: "/", headers: { ...headers, Depth: "1" } })).status, 207);
+  const body = JSON.stringify([{ from: "a", to: "b" }]);
+  assert((await site.ask({ method: "POST", target: "/_ring/move", headers, body })).status < 300);
+});
+
+testWithNet("/_ring/ shows names at the server's own host names, and at all of a ring with a secret", async () => {
+  await using site = await openSite({ siteUrl: "https://files.example.org/ring/" }, files);
+  await using locked = await openSite({ secret }, files);
+  const list = (at: OpenSite, Host: string) => at.ask({ target: "/_ring/files.json", headers: { Host } });
+  const local = ["localhost", "nas", "NAS.local.", "nas.lan", "nas.fritz.box"];
+  for (const name of ["127.0.0.1", "203.0.113.7", "[::1]", ...local, "files.example.org"]) {
+    assertMatch((await list(site, `${name}:8043`)).text, /index\.html/, name);
+  }
+  assertMatch((await list(locked, "ring.example.org")).text, /index\.html/);
+});
 
 testWithNet("pages that may write files because of --cors cannot log in", async () => {
   const cors = "https://page.test";

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { connect } from "node:tls";
 import hpack from "hpack.js";
-import { type HttpAnswer, type HttpRequest, makeAnswer } from "../exchange.ts";
+import { defaultHostFor, type HttpAnswer, type HttpRequest, makeAnswer } from "../exchange.ts";
 
 const types = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goAway: 7, window: 8, continuation: 9 };
 const flags = { endStream: 1, ack: 1, endHeaders: 4 };
@@ -97,7 +97,7 @@ export class Http2Client implements AsyncDisposable {
     this.#nextId += 2;
     this.#streams.set(stream.id, stream);
     const lower = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value.trim()] as const);
-    const { host = "ring.test", connection: _, ...others } = Object.fromEntries(lower);
+    const { host = defaultHostFor(target), connection: _, ...others } = Object.fromEntries(lower);
     const fields = { ":method": method, ":scheme": "https", ":authority": host, ":path": target, ...others };
     this.#encoder.write(
       Object.entries(fields).map(([name, text]) => ({ name, value: Buffer.from(text).toString("latin1") })),
