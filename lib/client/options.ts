@@ -102,6 +102,8 @@ export interface PutOptions {
   readonly mirrored?: boolean;
   /** With `mirrored`: the series of writes that this one belongs to. */
   readonly series?: Series;
+  /** Whether only its owner may read the local file. Without it, the file keeps the mark that it has in the ring. */
+  readonly ownerOnly?: boolean;
   /** Stores the file only as an older version: the one before the version with this stamp. */
   readonly before?: Stamp;
   /** As in {@linkcode RingClient.offer}: after a break, the server keeps what has arrived. */

@@ -64,10 +64,10 @@ function uploadOf(
   file: LocalFile,
   { replaces, fields }: { readonly replaces: string; readonly fields: FileFields },
 ): Upload {
-  const { path, name, size, sha256, content } = file;
+  const { path, name, size, sha256, content, isOwnerOnly } = file;
   // Literals with all fields are the smallest objects, and there may be millions.
   return sha256 !== undefined && content === undefined
-    ? { type: "upload", path, name, size, sha256, replaces, fields }
+    ? { type: "upload", path, name, size, sha256, isOwnerOnly, replaces, fields }
     : { type: "upload", ...file, replaces, fields };
 }
 

@@ -115,6 +115,8 @@ export const fileRequests = {
     mirrored: readTrue,
     /** With `mirrored`: the series of the write, for the facts of its record. */
     series: readSeries,
+    /** The fact `ownerOnly`, if the client has read the mode of the file. Older servers ignore it. */
+    ownerOnly: readBoolean,
     /**
      * Stores the file only as an older version: the one before the version with this stamp. So of two changes at the
      * same time, the one that loses is kept. Needs `mirrors`.

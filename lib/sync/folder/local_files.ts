@@ -17,6 +17,7 @@ import { ifFound } from "../../storage/system/data_directory.ts";
 import { ArgumentError, isMissing, LocalError, localFailure, notUtf8Reason } from "../local_error.ts";
 import { type ExcludedFile, ignoreFileName, readConfidential } from "./excluded_files.ts";
 import type { KnownHashes } from "./known_hashes.ts";
+import { isOwnerOnly } from "./owner_only.ts";
 import { ListedPlaces, privateListName } from "./private_list.ts";
 import { keptBytesMax, keptOverheadBytes, type SmallContent, smallContentOf, textBytesMax } from "./read_file.ts";
 import { SecretFiles, Selection } from "./selection.ts";
@@ -35,6 +36,8 @@ export interface LocalFile {
   readonly sha256?: string;
   /** Its content when it was found, if the search has read and kept it. */
   readonly content?: SmallContent;
+  /** Whether only its owner may read it (`owner_only.ts`); `undefined` if that is not known. */
+  readonly isOwnerOnly?: boolean | undefined;
 }
 
 /** The result of a search. */
@@ -247,7 +250,7 @@ async function addPath(
     throw cannotPut(path, `it contains ${confidential}; ${allHint}`);
   }
   await search.listed.add(path, name);
-  search.files.push({ path, name, size: info.size });
+  search.files.push({ path, name, size: info.size, isOwnerOnly: isOwnerOnly(info) });
 }
 
 /** Adds the files in a folder and its subfolders. */
@@ -334,7 +337,9 @@ function addFile({ path, name, entry: { isSymlink }, selection }: FoundEntry, se
     const content = bytes && search.keptBytes < keptBytesMax ? smallContentOf(bytes, info) : undefined;
     const { size } = info;
     // Literals with all fields are the smallest objects, and there may be millions.
-    const file = sha256 === undefined ? { path, name, size } : { path, name, size, sha256 };
+    const file = sha256 === undefined
+      ? { path, name, size, isOwnerOnly: isOwnerOnly(info) }
+      : { path, name, size, isOwnerOnly: isOwnerOnly(info), sha256 };
     search.files.push(content === undefined ? file : { ...file, content });
     if (content !== undefined) search.keptBytes += content.body.length + keptOverheadBytes;
     return;

@@ -13,6 +13,7 @@ import { quotePath } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { assertSyncUnsupported } from "../../runtime/system/files.ts";
 import { interruptedExitCode, LocalError, localFailure } from "../local_error.ts";
+import { partModeFor, usualMode } from "./owner_only.ts";
 import { writeAll } from "./read_file.ts";
 import { exists, findTarget, removeIfExists } from "./write_file.ts";
 
@@ -38,16 +39,17 @@ function growingPathOf(kept: string): string {
 /** Writes a new file, which is at `path` afterwards, even if it is incomplete. With `syncs`, it is durable. */
 export async function writePart(
   path: string,
-  { body, kept, syncs = false }: {
+  { body, kept, syncs = false, mode = usualMode }: {
     readonly body: AsyncIterable<Uint8Array>;
     readonly kept: string | undefined;
     readonly syncs?: boolean;
+    readonly mode?: number | undefined;
   },
 ): Promise<void> {
   const growing = kept !== undefined && areInOneFolder(path, kept) ? growingPathOf(kept) : path;
   // Another download of the same file may be running.
   const written = exists(growing) ? path : growing;
-  using file = Deno.openSync(written, { write: true, createNew: true });
+  using file = Deno.openSync(written, { write: true, createNew: true, mode });
   if (written !== path) tryLock(file);
   try {
     for await (const chunk of body) await writeAll(file, chunk);
@@ -57,6 +59,16 @@ export async function writePart(
     const isOwn = exists(written) && Deno.statSync(written).ino === file.statSync().ino;
     if (written !== path && isOwn) Deno.renameSync(written, path);
   }
+}
+
+/** Writes a new file from memory. `Deno.writeFileSync` would set its `mode` regardless of the umask. */
+export function writeSmallPart(
+  path: string,
+  { bytes, mode = usualMode }: { readonly bytes: Uint8Array; readonly mode: number | undefined },
+): void {
+  if (mode === usualMode) return Deno.writeFileSync(path, bytes, { createNew: true });
+  using file = Deno.openSync(path, { write: true, createNew: true, mode });
+  for (let written = 0; written < bytes.length;) written += file.writeSync(bytes.subarray(written));
 }
 
 function areInOneFolder(one: string, other: string): boolean {
@@ -137,6 +149,8 @@ interface SaveOptions {
   readonly kept?: string | undefined;
   /** The date of the file, in milliseconds since 1970. */
   readonly modified?: number | undefined;
+  /** Whether a new file is closed to other users. */
+  readonly isOwnerOnly?: boolean;
 }
 
 /**
@@ -159,12 +173,12 @@ export async function saveFile(
 async function replaceFile(
   path: string,
   body: AsyncIterable<Uint8Array>,
-  { kept, modified }: SaveOptions,
+  { kept, modified, isOwnerOnly = false }: SaveOptions,
 ): Promise<void> {
   const temporary = partPathBeside(path);
   using _ = removeAtInterrupt(() => temporary, () => kept);
   try {
-    await writePart(temporary, { body, kept });
+    await writePart(temporary, { body, kept, mode: partModeFor(path, { isOwnerOnly }) });
     if (modified !== undefined) trySetDate(temporary, modified);
     placePart(temporary, path);
     if (kept !== undefined) removeIfExists(kept);

@@ -107,6 +107,7 @@ async function putSource(
       ...optional("source", step.renamedFrom),
       ...optional("before", step.before),
       ...optional("series", mirrored?.series),
+      ...optional("ownerOnly", step.isOwnerOnly),
     }),
   };
   if (size >= piecedBytesMin && read !== undefined && tags === undefined) {

@@ -133,7 +133,9 @@ export function linesOf(step: Step, staged?: Staged): readonly ListedFile[] {
       assert(staged?.sha256 !== undefined, "an upload is listed before it is staged");
       const { size, sha256, contentType, modified } = staged;
       const found = { size, sha256, ...optional("contentType", contentType), ...optional("modified", modified) };
-      return written({ ...found, ...step.fields, ...optional("readers", step.readers) }, step.old);
+      const { fields, readers, isOwnerOnly: ownerOnly } = step;
+      const mark = ownerOnly !== undefined && { more: withFacts(fields?.more, { ownerOnly }) };
+      return written({ ...found, ...fields, ...mark, ...optional("readers", readers) }, step.old);
     }
     case "copy":
       return written(step.content, step.old);

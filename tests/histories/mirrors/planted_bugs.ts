@@ -363,6 +363,20 @@ export const mirrorBugs: readonly PlantedBug[] = [
     replace: "false",
   },
   {
+    name: "an edit on a phone opens a file that only its owner could read",
+    rule: "equal",
+    file: "lib/files/access/owner_marks.ts",
+    find: "recordOfName(backend, backend.look(line.name))",
+    replace: "undefined",
+  },
+  {
+    name: "a mirror closes a published file that only its owner could read",
+    rule: "equal",
+    file: "lib/sync/folder/owner_only.ts",
+    find: ".difference(new Set(published))",
+    replace: "",
+  },
+  {
     name: "a mirror downloads a file that does not fit",
     rule: "equal",
     file: "lib/sync/mirror/act/download_space.ts",

@@ -7,6 +7,7 @@ import { replaceMethod } from "../../server/double.ts";
 import { type Content, hashOf } from "../names.ts";
 import type { Server } from "../servers.ts";
 import { NoChoice } from "../steps/step.ts";
+import { closedFile } from "./closed_file.ts";
 import { database, renameDatabase, staleDatabase } from "./databases.ts";
 import { machineNames } from "./machines.ts";
 import {
@@ -402,4 +403,5 @@ export const situations: Readonly<Record<string, MachineKind>> = {
   makeSpace,
   photos,
   movePlace,
+  closedFile,
 };

@@ -18,8 +18,9 @@ const privateKey = generateKeyPairSync("ed25519").privateKey.export({ type: "pkc
 testInDirectory("findLocalFiles() names a file by the last part of its path, or by the given name", async (folder) => {
   await Deno.writeTextFile(`${folder}/a.txt`, "12345");
   const path = `${folder}/a.txt`;
-  assertEquals((await findLocalFiles([path])).files, [{ path, name: "a.txt", size: 5 }]);
-  assertEquals((await findLocalFiles([path], { name: "b" })).files, [{ path, name: "b", size: 5 }]);
+  const file = { path, size: 5, isOwnerOnly: false };
+  assertEquals((await findLocalFiles([path])).files, [{ ...file, name: "a.txt" }]);
+  assertEquals((await findLocalFiles([path], { name: "b" })).files, [{ ...file, name: "b" }]);
 });
 
 testInDirectory("findLocalFiles() finds every file in a folder, in order", async (folder) => {

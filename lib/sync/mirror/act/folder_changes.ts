@@ -10,11 +10,13 @@ import { filesOfDatabase } from "../../../protocol/records/sqlite_files.ts";
 import { type FileRecord, inlineBytesMax } from "../../../ring/file_record.ts";
 import { numberText } from "../../../runtime/counts.ts";
 import { forEachInTurns, Turns } from "../../../runtime/turn.ts";
+import { findOwnerOnly } from "../../folder/owner_only.ts";
 import { hashFile } from "../../folder/read_file.ts";
 import { exists } from "../../folder/write_file.ts";
 import { LocalError, localFailure } from "../../local_error.ts";
 import { currentVersion, receive, type Received } from "../../receive.ts";
 import { receiveSmall } from "../../receive_small.ts";
+import { findRecord } from "../../ring_files.ts";
 import { FileChangedError } from "../../send/put_file.ts";
 import { sendAll } from "../../send/send.ts";
 import { sizeText } from "../../words.ts";
@@ -25,6 +27,7 @@ import { planFollowing } from "../folders/renamed_here.ts";
 import type { Planned } from "../mirror.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "../note/bookkeeping.ts";
 import { type FileFacts, type SyncedFile, unknownChangeTime } from "../note/state.ts";
+import { askEach } from "../observe/ring_versions.ts";
 import { type Erase, type FolderStep, type Get, isExecutable } from "../plan.ts";
 import { reportRepositories } from "../report/left_repositories.ts";
 import { ConflictCopies, writerOf } from "./conflict_copies.ts";
@@ -52,6 +55,12 @@ interface Replacing {
   readonly contents: Contents;
   /** The names whose contents the ring has. */
   findProven(): Promise<ReadonlySet<string>>;
+}
+
+/** The facts that the steps of one batch need to place their files. */
+interface Placing extends Replacing {
+  /** The names in the ring of the new files that only their owner may read. */
+  readonly ownerOnly: ReadonlySet<string>;
 }
 
 /** A step, and the content that has arrived for it. */
@@ -159,6 +168,7 @@ export class FolderChanges {
       }
     };
     using _ = remote.keepConnection();
+    const ownerOnly = await this.#findOwnerOnly(gets.filter(({ name }) => !contents.has(name)));
     const prove = (steps: readonly FolderStep[]) => {
       const leaving = steps.filter(({ name, doubt }) => !doubt && contents.has(name) && tree.findFacts(name));
       return findProven(leaving, { contents, parts: this.#parts });
@@ -177,7 +187,7 @@ export class FolderChanges {
     await erase(first, { isAlone: erasures.length === 1 });
     const replaced = gets.filter(({ keep, sha256, record }) => !keep && sha256 !== record.sha256);
     let proving: Promise<ReadonlySet<string>> | undefined;
-    const replacing = { contents, findProven: () => proving ??= prove(replaced) };
+    const replacing = { contents, ownerOnly, findProven: () => proving ??= prove(replaced) };
     // Small files get their proofs before their download, large ones after it. The steps that need them report a
     // failure.
     if (gets.every(({ record }) => record.size <= batchBytesMax)) await replacing.findProven().catch(() => {});
@@ -201,11 +211,11 @@ export class FolderChanges {
     for await (const [folder, files] of byFolder(receiveSmall(remote, added))) {
       for (const { step } of files) rest.delete(step);
       if (turns.isOver) await turns.share();
-      if (files.every(({ step }) => inNewFolders.has(step)) && await this.#placeFolder(folder, files)) {
+      if (files.every(({ step }) => inNewFolders.has(step)) && await this.#placeFolder(folder, { files, ownerOnly })) {
         done.get += files.length;
         continue;
       }
-      for (const { step, bytes } of files) await attempt(step, () => this.#placeBytes(step, { bytes, contents }));
+      for (const { step, bytes } of files) await attempt(step, () => this.#placeBytes(step, { ...replacing, bytes }));
     }
     await this.#download([...rest], (result) =>
       attempt(result.file, async () => {
@@ -213,12 +223,24 @@ export class FolderChanges {
         const { file: step, path, answer } = result;
         // If the ring has a newer version by now, the next plan gets that.
         if (answer.sha256 !== step.record.sha256) return false;
-        return this.#place(step, { path, contents, replaces: await findLeaving(step, replacing) });
+        return this.#place(step, { ...replacing, path, replaces: await findLeaving(step, replacing) });
       }));
     await erase(last, { isAlone: false });
     if (done.get + done.erase > 1) {
       report.print(`${path}: ${numberText(done.get)} got, ${numberText(done.erase)} deleted`);
     }
+  }
+
+  /** Finds the files that only their owner may read. The record of a doubted file may be from the state, without facts. */
+  async #findOwnerOnly(gets: readonly Get[]): Promise<ReadonlySet<string>> {
+    const { remote } = this.#parts;
+    const doubted = gets.filter(({ doubt, record }) => doubt !== undefined && record.contentType === "");
+    const found = doubted.length === 0
+      ? []
+      : await remote.ask((client) =>
+        Array.fromAsync(askEach(doubted, ({ record }) => findRecord(client, record.name)))
+      );
+    return await findOwnerOnly(remote, [...gets.map(({ record }) => record), ...found.flatMap(([, one]) => one ?? [])]);
   }
 
   /**
@@ -234,14 +256,17 @@ export class FolderChanges {
   }
 
   /** Creates a folder together with its files. Returns whether that was possible. */
-  async #placeFolder(name: string, files: readonly Arrived[]): Promise<boolean> {
+  async #placeFolder(
+    name: string,
+    { files, ownerOnly }: Pick<Placing, "ownerOnly"> & { readonly files: readonly Arrived[] },
+  ): Promise<boolean> {
     const { tree, folder, writer, report } = this.#parts;
     const synced = new Map<string, SyncedFile>();
     try {
       using staged = new StagedFolder(tree);
       await forEachInTurns(files, ({ step: { name, record }, bytes }) => {
         const { sha256, stamp, modified } = record;
-        const file = { bytes, modified, isExecutable: isExecutable(record) };
+        const file = { bytes, modified, isExecutable: isExecutable(record), isOwnerOnly: ownerOnly.has(record.name) };
         synced.set(name, {
           sha256,
           stamp,
@@ -266,7 +291,7 @@ export class FolderChanges {
    * Gets a file without a download. Returns whether the folder has it now, or that its content is `wanted` from the
    * ring.
    */
-  async #getHere(step: Get, replacing: Replacing): Promise<boolean | "wanted"> {
+  async #getHere(step: Get, replacing: Placing): Promise<boolean | "wanted"> {
     const { contents } = replacing;
     const { tree, writer, bodies } = this.#parts;
     const { name, record, keep, from = "" } = step;
@@ -285,9 +310,10 @@ export class FolderChanges {
         type !== "folder"
       );
       if ((outermost ?? "absent") !== "absent" && !this.#makeFolders(name)) return false;
+      // A moved file keeps its mode.
       if (taken !== undefined) return this.#place(step, { path, contents, replaces: leaving });
       if (!await bodies.copyBody(record, path)) return "wanted";
-      return this.#place(step, { path, contents, replaces: await findLeaving(step, replacing) });
+      return this.#place(step, { ...replacing, path, replaces: await findLeaving(step, replacing) });
     } finally {
       if (taken !== undefined && exists(path)) writer.putBack(path, from);
       if (taken === undefined && existsSync(path)) Deno.removeSync(path);
@@ -330,11 +356,11 @@ export class FolderChanges {
   }
 
   /** Writes a new file. Returns whether that was possible. */
-  #placeBytes(step: Get, { bytes, contents }: { bytes: Uint8Array; contents: Contents }): boolean {
+  #placeBytes(step: Get, { bytes, ...placing }: Placing & { readonly bytes: Uint8Array }): boolean {
     const path = this.#parts.writer.newTemporaryPath();
     try {
       Deno.writeFileSync(path, bytes, { createNew: true });
-      return this.#place(step, { path, contents, replaces: undefined });
+      return this.#place(step, { ...placing, path, replaces: undefined });
     } finally {
       if (existsSync(path)) Deno.removeSync(path);
     }
@@ -343,7 +369,11 @@ export class FolderChanges {
   /** Renames the complete file at `path` to its name in the folder. Returns whether that was possible. */
   #place(
     step: Get,
-    { path, contents, replaces }: { path: string; contents: Contents; replaces: Leaving | undefined },
+    { path, contents, replaces, ownerOnly }: Partial<Pick<Placing, "ownerOnly">> & {
+      readonly path: string;
+      readonly contents: Contents;
+      readonly replaces: Leaving | undefined;
+    },
   ): boolean {
     const { tree, folder, writer } = this.#parts;
     const { name, record } = step;
@@ -355,7 +385,8 @@ export class FolderChanges {
     if (filesOfDatabase(name).some(isSaved)) throw new FileChangedError(name);
     if (!this.#makeFolders(name)) return false;
     const executable = (step.isExecutable ?? isExecutable(record)) || undefined;
-    const facts = writer.place({ ...record, more: withFacts(undefined, { executable }) }, { name, path, replaces });
+    const placed = { name, path, replaces, isOwnerOnly: ownerOnly?.has(record.name) === true };
+    const facts = writer.place({ ...record, more: withFacts(undefined, { executable }) }, placed);
     // Somebody has changed the file meanwhile. The ring still has the other content.
     if (facts === undefined) throw new FileChangedError(name);
     return this.#handleGot(step, facts);

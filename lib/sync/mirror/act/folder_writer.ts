@@ -17,6 +17,7 @@ import type { Clock } from "../../../runtime/clock.ts";
 import { assertSyncUnsupported, isSystemError, readableNames, syncPath } from "../../../runtime/system/files.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { isShare } from "../../folder/folder_watcher.ts";
+import { mayCloseIn, setgidBit } from "../../folder/owner_only.ts";
 import { isPartName, keptPathIn, removePartsIn } from "../../folder/part_files.ts";
 import { exists, removeIfExists } from "../../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../../local_error.ts";
@@ -273,11 +274,16 @@ export class FolderWriter {
 
   /**
    * Renames the complete file at `path` to `name`, which must be the file `replaces`, or else be free. Returns its new
-   * facts; `undefined` if somebody has changed the name meanwhile.
+   * facts; `undefined` if somebody has changed the name meanwhile. `isOwnerOnly` closes a new file to other users.
    */
   place(
     record: FileRecord,
-    { name, path, replaces }: { name: string; path: string; replaces: Leaving | undefined },
+    { name, path, replaces, isOwnerOnly = false }: {
+      readonly name: string;
+      readonly path: string;
+      readonly replaces: Leaving | undefined;
+      readonly isOwnerOnly?: boolean;
+    },
   ): FileFacts | undefined {
     const { modified } = record;
     if (modified !== undefined) Deno.utimeSync(path, new Date(), new Date(modified));
@@ -288,6 +294,9 @@ export class FolderWriter {
     const original = originalOf(name);
     const likeNew = original !== name && this.#tree.findFacts(original) ? this.#tree.pathOf(original) : path;
     this.#setMode(path, { record, like: replaces === undefined ? likeNew : target });
+    if (isOwnerOnly && replaces === undefined && this.#tree.traits.keepsModes && mayCloseIn(dirname(target))) {
+      Deno.chmodSync(path, (Deno.lstatSync(path).mode ?? 0) & 0o700);
+    }
     const facts = factsOf(Deno.lstatSync(path));
     try {
       if (replaces === undefined) Deno.renameSync(path, target);
@@ -320,7 +329,7 @@ export class FolderWriter {
   #setGroup(path: string, { target, isNew }: { target: string; isNew: boolean }): void {
     if (!this.#tree.traits.keepsModes) return;
     const { gid, mode } = Deno.lstatSync(isNew ? dirname(target) : target);
-    if ((isNew && ((mode ?? 0) & 0o2000) === 0) || Deno.lstatSync(path).gid === gid) return;
+    if ((isNew && ((mode ?? 0) & setgidBit) === 0) || Deno.lstatSync(path).gid === gid) return;
     try {
       Deno.chownSync(path, null, gid);
     } catch (error) {

@@ -52,7 +52,7 @@ export async function stepsToSend(
     const source = sources.get(put);
     const upload = uploadOf(put.name, { ...parts, content });
     const body = kept.find(put.name, sha256);
-    const fields = fieldsOf(put, { source, name: upload.name });
+    const fields = fieldsOf(put, { source, upload });
     const base = {
       name: upload.name,
       replaces,
@@ -70,6 +70,8 @@ export async function stepsToSend(
         ...base,
         ...optional("content", body && { body, modified: Math.max(0, content.facts.modified) }),
         ...optional("fields", fields),
+        // A moved file keeps its mark.
+        ...(source && { isOwnerOnly: undefined }),
         ...optional("renamedFrom", oldName && ring.nameInRing(oldName)),
       };
     if (removal === undefined) others.set(step, [put]);
@@ -107,6 +109,7 @@ export function uploadOf(
     name: ring.nameInRing(name),
     path: tree.pathOf(name),
     size: facts.size,
+    isOwnerOnly: tree.isOwnerOnly(name),
     mirrored: {},
     expected: { sha256, isUnchanged: () => tree.isUnchanged(name, facts) },
   };
@@ -136,13 +139,14 @@ async function findSources(
   return sources;
 }
 
-/** The fields that a file takes from its `source`, and its executable bit; `undefined` if there are none. */
+/** The fields that a file takes from its `source`, and those for its mode; `undefined` if there are none. */
 function fieldsOf(
   { isExecutable }: Put,
-  { source, name }: { readonly source: FileRecord | undefined; readonly name: string },
+  { source, upload: { name, isOwnerOnly } }: { readonly source: FileRecord | undefined; readonly upload: Upload },
 ): FileFields | undefined {
-  const more = withFacts(source && factsWithoutOrigin(source), { executable: isExecutable || undefined });
-  if (source === undefined) return isExecutable ? { more } : undefined;
+  const mode = { executable: isExecutable || undefined, ...(isOwnerOnly && { ownerOnly: true }) };
+  const more = withFacts(source && factsWithoutOrigin(source), mode);
+  if (source === undefined) return isExecutable || isOwnerOnly ? { more } : undefined;
   const contentType = extname(name) === extname(source.name)
     ? source.contentType
     : storedContentType(name, { isUtf8: source.contentType.endsWith("utf-8") });

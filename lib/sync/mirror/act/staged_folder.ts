@@ -9,13 +9,12 @@
 import { existsSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { ifFound } from "../../../storage/system/data_directory.ts";
+import { mayCloseIn, ownerOnlyMode, setgidBit } from "../../folder/owner_only.ts";
 import type { FileFacts } from "../note/state.ts";
 import { type DiskTraits, factsOf, internalFolder, type LocalTree, withExecutableBits } from "../notice/local_tree.ts";
 
 /** Older releases do not start if `.ring/tmp` has a folder. */
 const stagingFolder = `${internalFolder}/new`;
-
-const setgidBit = 0o2000;
 
 /** A small file of the ring. */
 export interface NewFile {
@@ -23,6 +22,7 @@ export interface NewFile {
   /** In milliseconds since 1970. */
   readonly modified: number | undefined;
   readonly isExecutable: boolean;
+  readonly isOwnerOnly: boolean;
 }
 
 /** Whether a disk renames as Linux does, and keeps all names apart. */
@@ -50,9 +50,12 @@ export class StagedFolder implements Disposable {
   }
 
   /** Writes the file that will have this name. Returns its facts, which the rename of its folder does not change. */
-  add(name: string, { bytes, modified, isExecutable }: NewFile): FileFacts {
+  add(name: string, { bytes, modified, isExecutable, isOwnerOnly }: NewFile): FileFacts {
     const path = `${this.#path}/${basename(this.#tree.pathOf(name))}`;
-    Deno.writeFileSync(path, bytes, { createNew: true });
+    Deno.writeFileSync(path, bytes, {
+      createNew: true,
+      ...(isOwnerOnly && mayCloseIn(this.#path) && { mode: ownerOnlyMode }),
+    });
     if (modified !== undefined) Deno.utimeSync(path, new Date(), new Date(modified));
     if (isExecutable) Deno.chmodSync(path, withExecutableBits(Deno.lstatSync(path).mode ?? 0));
     return factsOf(Deno.lstatSync(path));

@@ -7,6 +7,7 @@
  */
 import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
 import { system } from "../../../runtime/system/system.ts";
+import { isOwnerOnly } from "../../folder/owner_only.ts";
 import { isMissing, LocalError, localFailure } from "../../local_error.ts";
 import { type FileFacts, isSameFile, sizeAndDate } from "../note/state.ts";
 
@@ -128,6 +129,17 @@ export class LocalTree {
     } catch (error) {
       if (!(error instanceof LocalError)) throw error;
       return undefined;
+    }
+  }
+
+  /** Whether only its owner may read a file; `undefined` if the disk keeps no permissions, or the file is gone. */
+  isOwnerOnly(name: string): boolean | undefined {
+    try {
+      return this.traits.keepsModes ? isOwnerOnly(Deno.lstatSync(this.pathOf(name))) : undefined;
+    } catch (error) {
+      // The upload of the file reports the error.
+      if (localFailure(error, `read ${name}`) instanceof LocalError) return undefined;
+      throw error;
     }
   }
 
