@@ -20,6 +20,11 @@ export const commandPauseMs = 10_000;
 /** How many clients are remembered at a time. */
 const clientsMax = 1000;
 
+/** Calls `write` as the server itself, during the request of a client. */
+export function withoutRequester<Result>(write: () => Result): Result {
+  return requester.exit(write);
+}
+
 /** The client whose request is being handled. */
 export interface Requester extends Origin {
   /** Its IP address, or the name of its key. */

@@ -8,9 +8,10 @@
  * - A publication, such as `folders/www`, exempts one place. It counts only if it is not older than `all`.
  * - `site/www` gives the ring a site folder. Such a ring is private, and publishes only whole top folders. It has the
  *   other two records as well, so an older server stays closed.
+ * - `root` says that the owner has chosen the site `/`, so that no server gives the empty ring a site folder.
  *
  * With a site folder, {@linkcode isPublished} and the passwords of `_headers` are all that decides about visitors.
- * Without one, this is a second lock, besides the marks on folders and files (`lib/files/access/no_site_folder/`). A
+ * Without one, this is a second lock, besides the marks on folders and files (`lib/files/access/marks.ts`). A
  * read then needs both, and neither replaces the other: so a folder that was made private stays private when the ring
  * becomes public.
  */
@@ -23,6 +24,9 @@ import { internalNames } from "./names.ts";
 
 /** The file that makes the ring private. */
 export const privateRingName = `${internalNames.privacy}all`;
+
+/** The file that `--site /` stores. It only ends the default: a private ring that joins later stays private. */
+export const rootSiteName = `${internalNames.privacy}root`;
 
 const publishedFolders = `${internalNames.privacy}folders/`;
 const publishedFiles = `${internalNames.privacy}files/`;
@@ -145,6 +149,7 @@ export function isPrivacyLine({ name, sha256 = emptySha256 }: ListedFile): boole
     (name === privateRingName || (publishedPlaceOf(name) ?? siteFolderOf(name)) !== undefined);
 }
 
-function emptyFile(name: string): ListedFile {
+/** The line of an empty internal file. */
+export function emptyFile(name: string): ListedFile {
   return { name, sha256: emptySha256, size: 0, contentType: "" };
 }

@@ -5,19 +5,22 @@ import { refusePrivacy } from "../../files/access/site_folder.ts";
 import type { Refused } from "../../files/change.ts";
 import { markerLine } from "../../protocol/internal_files/marker.ts";
 import {
+  emptyFile,
   isTopFolder,
   linesOfPrivacy,
   onlyTopFolders,
   privacyAfter,
   privateRingName,
   publishedPlaceOf,
+  rootSiteName,
   siteFolderOf,
 } from "../../protocol/internal_files/privacy.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 
-/** The lines that give an empty ring a site folder. Its marker lets programs and the page find it. */
+/** The lines that give an empty ring its site, which is empty for `/`. The marker lets programs find the folder. */
 export function linesOfSite(site: string): readonly ListedFile[] {
+  if (site === "") return [emptyFile(rootSiteName)];
   return [...linesOfPrivacy({ isPrivate: true, site }), markerLine(site, "public-read")];
 }
 
@@ -26,8 +29,10 @@ export function findFlagObstacle(
   flag: string,
   { site, files, mounts = [] }: { site?: string | undefined; files: number; mounts?: readonly string[] },
 ): string | undefined {
-  if (site === flag) return undefined;
-  if (site !== undefined) return `The site of this ring is ${site}, and not ${flag}: correct --site, or leave it out`;
+  if ((site ?? "") === flag) return undefined;
+  if (site !== undefined) {
+    return `The site of this ring is ${site}, and not ${flag || "/"}: correct --site, or leave it out`;
+  }
   if (files + mounts.length === 0) return undefined;
   return `--site is for new rings, and this one has files. Start without it, and run \`ring site ${flag}\`, which ` +
     "lists what would change";
