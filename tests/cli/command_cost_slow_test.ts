@@ -49,7 +49,7 @@ const commands: Readonly<Record<string, (owner: Owner, round: string) => Promise
 async function countRead(task: () => Promise<unknown>): Promise<number> {
   let count = 0;
   using replaced = new DisposableStack();
-  for (const method of ["look", "scan", "search", "history", "filesWith"] as const) {
+  for (const method of ["look", "scan", "search", "history"] as const) {
     replaced.use(
       replaceMethod(DiskStore.prototype, method, (original) =>
         function (this: DiskStore, ...values: unknown[]) {

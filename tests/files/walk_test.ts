@@ -1,8 +1,8 @@
 /** Walks and lists, and what each does while no server can list all files. */
 import { assertEquals, assertRejects } from "@std/assert";
-import { PermittedList } from "../../lib/files/access/no_site_folder/permitted_list.ts";
+import { KeptPermissions } from "../../lib/files/access/kept_permissions.ts";
 import type { ListQuery } from "../../lib/files/backend.ts";
-import { listOrEmpty, listOrThrow, unlessUnlisted, UnlistedError, walk } from "../../lib/files/walk.ts";
+import { listOrEmpty, listOrThrow, unlessUnlisted, unlisted, UnlistedError, walk } from "../../lib/files/walk.ts";
 import { markerLine } from "../../lib/protocol/internal_files/marker.ts";
 import { FakeBackend } from "../web/fake_backend.ts";
 
@@ -40,7 +40,6 @@ Deno.test("an unknown list is empty, an error, or undefined, as the caller asks"
 
 Deno.test("a request to close folders fails if the files of the second one cannot be listed", async () => {
   const backend = serverWith(["a/1", "b/1"], { pages: 1 });
-  const list = new PermittedList(backend, { newest: () => undefined, isSingle: false });
-  for (const folder of ["a/", "b/"]) await list.addMarker(markerLine(folder, "private"));
-  await assertRejects(() => list.settle(), UnlistedError);
+  const lines = ["a/", "b/"].map((folder) => markerLine(folder, "private"));
+  assertEquals(await new KeptPermissions(backend, { hasSecret: true }).ofChange(lines), unlisted);
 });

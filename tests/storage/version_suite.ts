@@ -37,17 +37,6 @@ export function testVersions(testWithStore: StoreTest): void {
     assertEquals([...found.values()].map(({ length }) => length), [2, 1, 3, 0]);
   }, still);
 
-  testWithStore("finds the files that have a content, but no versions", (store) => {
-    store.keepVersions([], { until: now });
-    const [body, other] = [bytesOf(10), bytesOf(11)];
-    const writes = [["a", body], ["b", body], ["c", body], ["b", other], ["d", other]] as const;
-    for (const [at, [name, body]] of writes.entries()) {
-      store.write([{ record: recordOf(name, { stamp: now + at, body }), body }]);
-    }
-    store.write([tombstone("c", now + 9)]);
-    assertEquals(store.filesWith(sha256Of(body)).map(({ name }) => name), ["a"]);
-  }, still);
-
   testWithStore("finds the writes of one command in the log", (store) => {
     store.keepVersions([], { until: now });
     const moreOf = (command: string) => `{"by":"10.0.0.7","command":"${command}"}`;

@@ -101,8 +101,7 @@ export function stepTo(
 /**
  * Whether going back from the record `now` to `then` would change nothing. If only the permission differs:
  *
- * - A file that the ring has made private automatically gets its old permission back.
- * - A file that a user has made private stays private.
+ * - A file that has become private stays private.
  * - A file that a user has made public gets its old permission back with an undo, but not with a restore.
  */
 function isSameState(then: FileRecord | undefined, now: FileRecord | undefined, undoes: string | undefined): boolean {
@@ -111,8 +110,7 @@ function isSameState(then: FileRecord | undefined, now: FileRecord | undefined, 
   if (before === undefined || after === undefined) return true;
   if (isFromGuest(before) !== isFromGuest(after)) return false;
   const acl = factOf(after, "acl");
-  if (factOf(before, "acl") === acl) return true;
-  return acl === "private" ? factOf(after, "aclFrom") === undefined : undoes === undefined;
+  return factOf(before, "acl") === acl || acl === "private" || undoes === undefined;
 }
 
 /**

@@ -10,8 +10,8 @@ export const repositoryParts: readonly string[] = ["config", "data/", "index/", 
 /** A key of a repository. restic writes it first, and every repository has one. */
 const keyPattern = /(?<=^|\/)keys\/[0-9a-f]{64}$/;
 
-/** The names of states by convention, also of their backups and of workspaces. */
-const statePattern = /\.tfstate(?:[.:][^/]*)?$/i;
+/** The names of states by convention, also of their backups and of workspaces, but not of their locks. */
+const statePattern = /\.tfstate(?!\.tflock$)(?:[.:][^/]*)?$/i;
 
 /** The folder of the repository that has this key: empty, or with a slash at its end. `undefined` for other files. */
 export function repositoryOf(name: string): string | undefined {

@@ -1,8 +1,6 @@
-/**
- * Secret places: the files and folders that stay private when a folder around them is opened, because of their names.
- */
+/** Secret places: the files and folders whose names keep a folder around them from being published. */
 import { exclusionReason } from "./excluded_names.ts";
-import { foldersOf } from "./name.ts";
+import { foldersOf, quoteText } from "./name.ts";
 
 /** The outermost part of a name below `folder` that a deploy leaves out as a secret, such as `.ssh/` or `a.kdbx`. */
 export function findSecretPlace(name: string, folder: string): string | undefined {
@@ -14,4 +12,16 @@ export function findSecretPlace(name: string, folder: string): string | undefine
   });
   if (index === -1) return undefined;
   return index === parts.length - 1 ? name : `${parts.slice(0, index + 1).join("/")}/`;
+}
+
+/** How many secrets a refusal names. */
+const namedMax = 5;
+
+/** The refusal to publish a folder with these secrets. `site` is the ring's site folder. */
+export function describeSecrets(secrets: readonly string[], { site }: { readonly site?: string | undefined }): string {
+  const more = secrets.length > namedMax ? ` and ${secrets.length - namedMax} more` : "";
+  const names = secrets.slice(0, namedMax).map(quoteText).join(", ") + more;
+  const remedy = site === undefined ? ", or make them private by themselves" : "";
+  return `Nothing was made public, as everybody would read what may be secrets: ${names}. ` +
+    `First move them to another folder${remedy}`;
 }

@@ -48,8 +48,6 @@ const readListOptions = objectOf({}, {
   withExposed: readTrue,
   /** Needs only the files with a permission of their own, and those of a deploy of the whole ring. It may get more. */
   marked: readTrue,
-  /** Needs only the files with these hashes. It may get more. */
-  contents: listOf(readDigest, pageRecordsMax),
   /** Needs only this many files. It may get more. */
   limit: readCount,
 });

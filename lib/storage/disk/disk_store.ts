@@ -16,7 +16,6 @@ import { nextTurn } from "../../runtime/turn.ts";
 import type { ThumbnailFiles } from "../bodies/thumbnail_files.ts";
 import { BytesReader } from "../body.ts";
 import { transactionsOf } from "../database/record_writer.ts";
-import { versionOf } from "../database/version_rows.ts";
 import type { Compaction } from "../deltas/compaction.ts";
 import { PendingRecords } from "../pending_records.ts";
 import type { AbandonedFiles } from "../space/abandoned_files.ts";
@@ -158,11 +157,6 @@ export class DiskStore implements Store {
     return this.#parts.changes.pending === undefined
       ? attempt("count the records", () => this.#parts.records.count(prefix))
       : undefined;
-  }
-
-  filesWith(sha256: string): FileRecord[] {
-    const rows = attempt("read the records", () => this.#parts.records.withBody(sha256));
-    return rows.filter((row) => versionOf(row) === undefined).map(({ record }) => record);
   }
 
   digests(): string {

@@ -203,10 +203,6 @@ export class MemoryStore implements Store {
     return undefined;
   }
 
-  filesWith(sha256: string): FileRecord[] {
-    return this.#records.namesWith(sha256).toArray().flatMap((name) => this.#records.get(name) ?? []);
-  }
-
   digests(): string {
     return this.#records.totals.bucketDigests;
   }
@@ -328,7 +324,7 @@ export class MemoryStore implements Store {
 
   checkBody(sha256: string): Promise<readonly LostBody[]> {
     if (this.#checkBody(sha256)) return Promise.resolve([]);
-    const names = this.filesWith(sha256).map(({ name }) => name);
+    const names = this.#records.namesWith(sha256).toArray();
     const versions = this.#versions.withBody(sha256);
     return Promise.resolve(names.length + versions.length === 0 ? [] : [{ sha256, names, versions }]);
   }

@@ -6,7 +6,7 @@ import { RingClient } from "../../../lib/client/client.ts";
 import type { Problem } from "../../../lib/protocol/requests.ts";
 import { type RunningServer, ServerError, type ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
-import { askDomains } from "../../../lib/sync/access/no_site_folder/site_survey.ts";
+import { askDomains } from "../../../lib/sync/access/site_move/site_survey.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_port.ts";

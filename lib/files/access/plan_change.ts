@@ -1,0 +1,140 @@
+/**
+ * The planner of all writes, in every ring. A file has the readers of its path, and five rules keep it so:
+ *
+ * 1. A ring with a site folder is private, except for its published folders (`site_folder.ts`).
+ * 2. Where the site is `/`, a mark makes a file or a folder private (`marks.ts`).
+ * 3. With a site folder, exceptions do not nest: nothing is private in a published folder, or public in a private one.
+ * 4. A write that asks for privacy is stored as private, or refused. A mark ends only with a request to publish, and a
+ *    password only with `! Basic-Auth` (`kept_passwords.ts`).
+ * 5. A guess may refuse a write, and never changes who reads a file. The only guess here is the data of programs.
+ */
+import { isMade } from "../../protocol/internal_files/marker.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
+import { isPublished } from "../../protocol/internal_files/privacy.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
+import { quoteText } from "../../protocol/records/name.ts";
+import { isProgramFile, repositoryOf } from "../../protocol/records/program_files.ts";
+import type { ListedFile, Privacy } from "../../protocol/requests.ts";
+import { Turns } from "../../runtime/turn.ts";
+import type { Files, NameOptions } from "../backend.ts";
+import type { FileChange, Refused } from "../change.ts";
+import { findRecord } from "../client_file.ts";
+import { findLostPassword } from "./kept_passwords.ts";
+import { findProtection } from "./listed_readers.ts";
+import { planMarks } from "./marks.ts";
+import { findNewest } from "./newest_records.ts";
+import { isTooLong, type Permission, type Permissions, withPermission } from "./permission.ts";
+import { withPutBy } from "./put_by.ts";
+import { type ReaderFinder, rulesAfter } from "./readers.ts";
+import { findClosedMeanwhile, planInSite } from "./site_folder.ts";
+import type { SiteRules } from "./site_rules.ts";
+import { decodeWrite, type Write } from "./write_intent.ts";
+
+/** A change, and the state that decides about it. */
+export interface Change {
+  readonly files: readonly FileChange[];
+  /** The privacy after the change. */
+  readonly privacy: Privacy;
+  /** The options of a write that is no part of a change. */
+  readonly single: NameOptions | undefined;
+  readonly finder: ReaderFinder;
+  readonly hasSecret: boolean;
+}
+
+/** A change as the ring stores it. */
+export interface PlannedChange extends Omit<Permissions, "byIndex"> {
+  /** The lines of the client, in their order. */
+  readonly files: readonly ListedFile[];
+}
+
+/**
+ * Gives each line of a change its permission, or refuses the change.
+ *
+ * @throws {UnlistedError}
+ */
+export async function planChange(backend: Files, change: Change): Promise<PlannedChange | Refused> {
+  const { files, privacy, single, finder } = change;
+  const newest = await findNewest(backend, files);
+  if ("status" in newest) return newest;
+  const [writes, turns]: [Write[], Turns] = [[], new Turns()];
+  for (const [index, { name }] of files.entries()) {
+    if (turns.isOver) await turns.share();
+    writes.push(decodeWrite(files, { index, here: newest(name), single }));
+  }
+  const permissions = privacy.site === undefined
+    ? await planMarks(backend, { writes, newest, rules: finder.rules, isSingle: single !== undefined })
+    : await planInSite(backend, { writes, privacy });
+  if ("status" in permissions) return permissions;
+  const { byIndex, ...rest } = permissions;
+  const lines: ListedFile[] = [];
+  for (const [index, write] of writes.entries()) {
+    if (turns.isOver) await turns.share();
+    const permission = byIndex[index];
+    const line = permission === undefined ? write.line : await storedLine(backend, { write, permission, change });
+    if (permission !== undefined && isTooLong(line)) {
+      return {
+        status: 409,
+        error: `${quoteText(line.name)} has too much metadata to keep its permission: remove some`,
+      };
+    }
+    lines.push(line);
+  }
+  const ofFiles = writes.filter(({ line: { name } }) => placeOf(name) === name);
+  const marks = [...lines.filter((_, index) => byIndex[index]?.acl !== undefined), ...rest.added];
+  const refusal = privacy.site !== undefined && backend.privacy.now.site === undefined
+    ? await findClosedMeanwhile(backend, change)
+    : await findProgramData(backend, { writes: ofFiles, marks, change }) ??
+      await findLostPassword(backend, { writes: ofFiles, marks, before: finder.rules, isSingle: single !== undefined });
+  return refusal ?? { ...rest, files: lines };
+}
+
+/** The line of a file or a marker with its permission, and with the facts that it inherits from its name. */
+async function storedLine(
+  backend: Files,
+  { write, permission, change: { privacy, finder } }: { write: Write; permission: Permission; change: Change },
+): Promise<ListedFile> {
+  const { line, here } = write;
+  if (placeOf(line.name)?.endsWith("/")) {
+    // A folder that a program has made stays its folder when it is closed or opened.
+    const isClaimed = line.sha256 !== undefined && permission.acl !== undefined && here !== undefined && isMade(here);
+    return withPermission(isClaimed ? { ...line, more: withFacts(line.more, { claimed: true }) } : line, permission);
+  }
+  // A deleted asset is still sent for a day, and keeps its password.
+  const mayBeRead = privacy.site === undefined || isPublished(privacy, line.name);
+  const was = mayBeRead ? await finder.findEndAfterReading(here) : undefined;
+  const { readers: _, ...stored } = withPermission(withPutBy(backend, write), { ...permission, was });
+  return stored;
+}
+
+/** Refuses a new repository of restic, or a new state of Terraform, at a public path. A state can have passwords. */
+async function findProgramData(
+  backend: Files,
+  { writes, marks, change }: { writes: readonly Write[]; marks: readonly ListedFile[]; change: Change },
+): Promise<Refused | undefined> {
+  const { privacy: { site }, single, hasSecret } = change;
+  let rules: SiteRules | undefined;
+  for (const { line, line: { name }, intent, sources } of hasSecret ? writes : []) {
+    // Where the site is `/`, an ACL decides.
+    const isUpload = intent.type === "upload" || (intent.type === "setAccess" && site !== undefined);
+    if (!isUpload || sources.length > 0 || !isProgramFile(line, single)) continue;
+    rules ??= await rulesAfter(backend, marks);
+    const isOpen = site === undefined
+      ? await findProtection(name, { backend, rules }) === undefined && !await isInUse(backend, name)
+      : isPublished(change.privacy, name);
+    if (!isOpen) continue;
+    const remedy = site === undefined ? "first make its folder private with `ring private`" : "use a private folder";
+    return {
+      status: 409,
+      error: `Everybody could read ${quoteText(name)}, the data of restic or Terraform: ${remedy}`,
+    };
+  }
+  return undefined;
+}
+
+/** Whether a file belongs to a repository or a state that exists. Its program goes on, and the status names it. */
+async function isInUse(backend: Files, name: string): Promise<boolean> {
+  const repository = repositoryOf(name);
+  const found = await findRecord(backend, repository === undefined ? name : `${repository}config`);
+  // A lock of WebDAV creates an empty file.
+  return found.outcome === "found" && found.record.size > 0;
+}

@@ -1,0 +1,27 @@
+/** A server of 1.4.0 keeps passwords only in a ring with a site folder. This file goes with the support for 1.4.0. */
+import { isHeadersFile } from "../../protocol/records/name.ts";
+import type { StatusAnswer, Verdict } from "../../protocol/requests.ts";
+import { localAddressOf } from "../../ring/address.ts";
+import { LocalError } from "../local_error.ts";
+import { filesText } from "../send/judge.ts";
+
+/** A change that is about to be made. */
+interface Planned {
+  readonly files: readonly { readonly name: string }[];
+  readonly status: StatusAnswer;
+  /** Asks the server, which most changes do not need. */
+  readonly judge: () => Promise<Verdict>;
+}
+
+/** Throws a {@linkcode LocalError} if a change would open files at a server that does not check for consent. */
+export async function assertKeepsPasswords(
+  { files, status: { site, version, address }, judge }: Planned,
+): Promise<void> {
+  if (site !== undefined || parseInt(version ?? "0") >= 2 || !files.some(({ name }) => isHeadersFile(name))) return;
+  const { opened } = await judge();
+  if (opened === undefined) return;
+  throw new LocalError(
+    `Nothing was changed, as a password would end for ${filesText(opened)}. Keep it in _headers; or upgrade ` +
+      `${localAddressOf(address)} first, which cannot check for "! Basic-Auth"`,
+  );
+}
