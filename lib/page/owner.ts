@@ -5,5 +5,6 @@
 export { openSharing } from "./files/sharing.ts";
 export { HistoryParts } from "./history/history_parts.ts";
 export { showAccess } from "./login/access.ts";
+export { clearPage, logOut, watchLogin } from "./login/logout.ts";
 export { showPhoneCode } from "./login/phone.ts";
 export { ServerParts } from "./servers/server_parts.ts";

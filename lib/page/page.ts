@@ -11,7 +11,7 @@ import { announce } from "./controls/announcer.ts";
 import { Circle } from "./servers/circle.ts";
 import { type Done, noteClock, takeLinkNews } from "./command.ts";
 import { startDropZone } from "./uploads/drop_zone.ts";
-import { chooseFiles, type NamedFile, placeFiles, withDates } from "./uploads/dropped.ts";
+import { chooseFiles, type NamedFile } from "./uploads/dropped.ts";
 import { find, setAttributes, setText } from "./shared/element.ts";
 import { factsOf } from "./servers/facts.ts";
 import { FileList } from "./files/file_list.ts";
@@ -22,7 +22,7 @@ import { loadOnDemand, loadOwnerParts } from "./load_on_demand.ts";
 import type { HistoryParts, ServerParts } from "./owner.ts";
 import { mayWrite } from "./login/log_in.ts";
 import { link } from "./login/link.ts";
-import { LoginMenu, lostLogin } from "./login/login_menu.ts";
+import { LoginMenu } from "./login/login_menu.ts";
 import { isIp, type Member, stateOf } from "../status/members.ts";
 import { askNewFolder, askNewName, askTarget } from "./files/name_questions.ts";
 import { describeNames, lastPart, overlap, parentOf } from "./files/names.ts";
@@ -110,7 +110,14 @@ const ring = new Ring({
   onShare: handleShare,
   onOwn: handleOwn,
   onHealth: showRing,
+  onLostLogin: () =>
+    loadOwnerParts().then(
+      ({ clearPage }) => clearPage(ring, () => preparing > 0 || Boolean(uploads?.left)),
+      () => location.replace(ringUrl(home, "login")),
+    ),
 });
+/** How many choices of files wait for a login, an answer or the server, before their uploads begin. */
+let preparing = 0;
 /** Absent until files are added. */
 let uploads: Uploads | undefined;
 /** Both are absent until {@linkcode startOwnerParts} is done, and for a guest with a link. */
@@ -161,6 +168,10 @@ document.addEventListener("click", ({ target }) => {
   const opens = target instanceof Node && opener.contains(target) && opener.getAttribute("aria-expanded") === "false";
   setAttributes(opener, { "aria-expanded": `${opens}` });
 });
+onPress(find("log-out", HTMLButtonElement), async () => {
+  const parts = await loadOwnerParts().catch(() => toast.show("Not logged out: the server did not answer."));
+  await parts?.logOut(ring);
+});
 onPress(find("use-phone", HTMLButtonElement), async () => (await loadOwnerParts()).showPhoneCode());
 for (const id of ["who-access", "access-open"]) {
   onPress(find(id, HTMLButtonElement), async () => (await loadOwnerParts()).showAccess());
@@ -199,7 +210,7 @@ showRoute();
 showForGuest();
 ring.start();
 // After the route, as files that are chosen already go into its folder.
-startDropZone((chosen) => addFiles(chosen, files.folder));
+startDropZone((chosen) => ring.hasLostLogin || addFiles(chosen, files.folder));
 confirmStart();
 receiveShared();
 startOwnerParts();
@@ -208,8 +219,9 @@ startOwnerParts();
 async function startOwnerParts(): Promise<void> {
   if (link !== undefined) return;
   try {
-    const { HistoryParts, ServerParts } = await loadOwnerParts();
+    const { HistoryParts, ServerParts, watchLogin } = await loadOwnerParts();
     if (history !== undefined) return;
+    watchLogin(ring);
     history = new HistoryParts({ ring, files, toast, actions, onDone: showDone, onLook: showRing });
     serverParts = new ServerParts({ ring, panel, toast });
     circles.push(serverParts.circle);
@@ -250,7 +262,12 @@ async function share(
   });
 }
 
-async function addFiles(chosen: readonly NamedFile[], folder: string): Promise<void> {
+function addFiles(chosen: readonly NamedFile[], folder: string): Promise<void> {
+  preparing++;
+  return beginUploads(chosen, folder).finally(() => preparing--);
+}
+
+async function beginUploads(chosen: readonly NamedFile[], folder: string): Promise<void> {
   const { wanted, note } = chooseFiles(chosen);
   // The link may follow its folder while this waits.
   const place = link?.place;
@@ -269,7 +286,7 @@ async function addFiles(chosen: readonly NamedFile[], folder: string): Promise<v
     await waitForLine();
   }
   // With a site folder, the top is private, and no place for the files of a site.
-  const placed = folder === "" && ring.status.site !== undefined ? wanted : placeFiles(wanted, folder);
+  const placed = folder === "" && ring.status.site !== undefined ? wanted : parts.placeFiles(wanted, folder);
   for (const named of placed) {
     if (place !== undefined && named.name.startsWith(place)) named.pathInLink = named.name.slice(place.length);
   }
@@ -278,7 +295,7 @@ async function addFiles(chosen: readonly NamedFile[], folder: string): Promise<v
   if (prepared === undefined) return;
   if ("error" in prepared) return toast.show(`Not added: ${prepared.error}`);
   uploads ??= new parts.Uploads(ring, { onDone: showDone });
-  await uploads.add(await withDates(placed), `${prepared.note} ${note}`.trim());
+  await uploads.add(await parts.withDates(placed), `${prepared.note} ${note}`.trim());
 }
 
 function waitForLine(): Promise<void> {
@@ -307,6 +324,7 @@ function isCheckShown(): boolean {
 
 /** Shows the part of the page, and the file or server, that the route points to. */
 function showRoute(): Promise<void> | undefined {
+  if (ring.hasLostLogin) return;
   if (readRoute().part !== "files") enterLink();
   const { part, rest, photo } = readRoute();
   for (const tab of find("tabs", HTMLElement).querySelectorAll("a")) {
@@ -329,15 +347,16 @@ function showRoute(): Promise<void> | undefined {
 
 /** Shows the servers as they are now. */
 function showRing(): void {
+  if (ring.hasLostLogin) return;
   if (ring.isAsleep) return showTitle();
   const past = readRoute().part === "files" ? files.past : undefined;
   const facts = factsOf(ring, { uploads: uploads?.left ?? 0, ...(past === undefined ? {} : { past }) });
   const { servers, files: count } = facts;
-  const described = ring.hasLostLogin ? lostLogin : describeState(facts);
-  state.show(described, ring.hasLostLogin ? [] : servers);
+  const described = describeState(facts);
+  state.show(described, servers);
   showTitle(described);
   // Uploads wait for the line, so people on a train can go on adding files.
-  const isStopped = facts.silentSince !== undefined && !facts.isGuest && !ring.hasLostLogin && !uploads?.left;
+  const isStopped = facts.silentSince !== undefined && !facts.isGuest && !uploads?.left;
   document.body.classList.toggle("stopped", isStopped);
   for (const id of ["view", "rail"]) find(id, HTMLElement).inert = isStopped;
   setText(find("server-count", HTMLElement), countText(servers.length, "server"));

@@ -1,10 +1,11 @@
 /** "Who has access": a dialog that lists all that can get into the ring, each with the way to end it. */
 import { type AccessRow, describeAccess } from "../../status/access.ts";
-import { call, takeLinkNews } from "../command.ts";
+import { type Answer, call, takeLinkNews } from "../command.ts";
 import { onPress } from "../controls/presses.ts";
 import { ask } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
 import { element } from "../shared/element.ts";
+import { keepAnswer } from "./logout.ts";
 
 const headings: Readonly<Record<AccessRow["kind"], string>> = {
   secret: "Programs with the ring's secret",
@@ -67,20 +68,14 @@ export async function showAccess(): Promise<void> {
     const text = row.isOwn ? `You are using this ${row.kind} now, so this browser is logged out. ${effect}` : effect;
     const asks = row.kind !== "login" || row.isOwn;
     if (asks && await ask({ title: `${verb} ${name}?`, text, confirm: verb }) === undefined) return;
-    const answer = await call(path, { [parameter]: row.name });
-    const lines = "json" in answer && "lines" in answer.json ? answer.json.lines : [];
-    const outcome = "error" in answer
-      ? `Not revoked: ${answer.error}`
-      : `The access of ${name} was revoked${takeLinkNews()}.`;
-    result.replaceChildren(
-      ...[outcome, ...lines].map((line) =>
-        element("p", line.startsWith(" ") ? { class: "reason" } : {}, withCode(line))
-      ),
-    );
+    const answered = call(path, { [parameter]: row.name });
+    // The end of its own access clears this page.
+    if (row.isOwn) keepAnswer(answered.then((answer) => "json" in answer ? describeEnd(name, answer) : []));
+    const answer = await answered;
+    if (row.isOwn && "json" in answer) return;
+    result.replaceChildren(...describeEnd(name, answer));
     close.focus();
-    // A browser that has ended its own access gets no list any more.
-    if (row.isOwn && "json" in answer) list.replaceChildren();
-    else await showList();
+    await showList();
   }
 
   async function showList(): Promise<void> {
@@ -103,6 +98,17 @@ export async function showAccess(): Promise<void> {
   document.body.append(dialog);
   dialog.showModal();
   await showList();
+}
+
+/** The paragraphs that say whether an access was revoked, and what else to do. */
+function describeEnd(name: string, answer: Answer<Ending["path"]>): HTMLParagraphElement[] {
+  const lines = "json" in answer && "lines" in answer.json ? answer.json.lines : [];
+  const outcome = "error" in answer
+    ? `Not revoked: ${answer.error}`
+    : `The access of ${name} was revoked${takeLinkNews()}.`;
+  return [outcome, ...lines].map((line) =>
+    element("p", line.startsWith(" ") ? { class: "reason" } : {}, withCode(line))
+  );
 }
 
 function itemOf(row: AccessRow, onEnd: (row: AccessRow, ending: Ending) => Promise<void>): HTMLLIElement {

@@ -1,13 +1,7 @@
 /** The login menu in the header: logs this browser in and out, in a ring with a secret. */
-import { home, ringUrl } from "../addresses.ts";
 import { find, setText } from "../shared/element.ts";
 import { logIn, loginEvent } from "./log_in.ts";
 import type { Ring } from "../servers/ring.ts";
-import type { PageState } from "../../status/state.ts";
-import { senderQuery } from "./link.ts";
-
-/** The top of the page after the end of its login. */
-export const lostLogin: PageState = { tone: "warn", title: "You were logged out", why: ["Log in again to continue."] };
 
 /** A button to log in, or a menu to log out. */
 export class LoginMenu {
@@ -20,11 +14,6 @@ export class LoginMenu {
     addEventListener(loginEvent, onLogin);
     // The server has seen that the login of this browser has ended.
     if (document.querySelector("[name=ring-login][content]")) logIn();
-    find("log-out", HTMLButtonElement).addEventListener("click", async () => {
-      // Asks for no redirect, and reloads the page without the login.
-      await fetch(ringUrl(home, "logout"), { method: "POST", headers: { Prefer: "return=minimal" } });
-      location.reload();
-    });
     document.addEventListener("click", ({ target }) => {
       if (target instanceof Node && !this.#menu.contains(target)) this.#menu.open = false;
     });
@@ -35,9 +24,7 @@ export class LoginMenu {
     });
   }
 
-  show({ hasSecret, hasLostLogin, status }: Ring): void {
-    // A reload must not open the album of a link that this browser has visited.
-    if (hasLostLogin && !location.search) history.replaceState(null, "", `?${senderQuery}${location.hash}`);
+  show({ hasSecret, status }: Ring): void {
     const isReader = status?.needsLogin === true;
     const hadFocus = document.activeElement === this.#logIn;
     this.#logIn.hidden = !isReader;

@@ -74,7 +74,7 @@ export function mayChange({ rights }: OwnStatus | undefined = link?.status ?? {}
 
 /** Shows the controls for a folder that this user can use. */
 export function showRights(
-  { status = link?.status, hasSecret, hasLostLogin }: Ring,
+  { status = link?.status, hasSecret }: Ring,
   { folder, access, isEmpty }: { folder: string; access: string; isEmpty: boolean },
 ): void {
   const { rights, needsLogin, site } = status ?? {};
@@ -83,10 +83,8 @@ export function showRights(
   if (status?.isLink) dataset.link = status.user;
   else if (needsLogin !== true) delete dataset.link;
   classList.toggle("guest", isGuest(status));
-  // Without a login the page gets no events, so its picture would show healthy servers as silent.
-  classList.toggle("lost-login", hasLostLogin);
   // A visitor at the address of a private folder has come for that folder, and not for the servers.
-  const isShutOut = classList.toggle("shut-out", needsLogin === true && !hasLostLogin && folder !== "" && isEmpty);
+  const isShutOut = classList.toggle("shut-out", needsLogin === true && folder !== "" && isEmpty);
   // The state of the ring is hidden then, with the first heading.
   document.querySelector("#files-empty h2")?.setAttribute("aria-level", isShutOut ? "1" : "2");
   classList.toggle("reading", !mayChange(status, folder));

@@ -1,5 +1,9 @@
 /** The dates of photos. Phones often hand a page a fresh copy of a photo, whose date is the present. */
 import { dateIn, exifName, viewOf } from "../../protocol/exif.ts";
+import type { NamedFile } from "../uploads/dropped.ts";
+
+/** A photo whose file is younger than this is probably a copy that a phone has made for the page, in milliseconds. */
+const freshMs = 10 * 60_000;
 
 /** How much of a photo is read to find its date, in bytes: the segment of Exif has up to 64 KiB. */
 const headBytes = 96 * 1024;
@@ -32,4 +36,15 @@ export function findDate(head: Uint8Array): number | undefined {
     return date === undefined ? undefined : Date.parse(date);
   }
   return undefined;
+}
+
+/** Gives fresh copies of photos the dates at which they were taken. */
+export async function withDates(files: readonly NamedFile[]): Promise<readonly NamedFile[]> {
+  const since = Date.now() - freshMs;
+  const dated = [];
+  for (const named of files) {
+    const isFresh = named.file.type === "image/jpeg" && named.file.lastModified > since;
+    dated.push(isFresh ? { ...named, file: await withPhotoDate(named.file) } : named);
+  }
+  return dated;
 }

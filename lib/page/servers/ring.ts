@@ -64,6 +64,8 @@ interface RingHandlers {
   onOwn: (isHeard: boolean) => void;
   /** A request for the health has ended. */
   onHealth: () => void;
+  /** The login has ended, or is that of another user now. Called only once. */
+  onLostLogin: () => void;
 }
 
 /** How many digests of each server are kept. Servers send one each second, but not at the same time. */
@@ -112,7 +114,7 @@ export class Ring {
    * open the event streams of the other servers. A ring without a secret has no tickets.
    */
   status: OwnStatus | undefined;
-  /** Whether the login has ended while this page was open. */
+  /** Whether the login has ended while this page was open. The page is cleared then, also after the next login. */
   hasLostLogin = false;
   members: readonly Member[] = [];
   /** The names of links as they were typed, by the names of their keys. */
@@ -133,6 +135,11 @@ export class Ring {
   /** The health according to the server that the page came from; `undefined` if it is not known now. */
   get health(): Health | undefined {
     return this.#healthReader.health;
+  }
+
+  /** Whether this user has logged in, with the secret or a key. */
+  get hasLogin(): boolean {
+    return !link && this.hasSecret === true && !this.status?.needsLogin;
   }
 
   /** Whether this user may read the health and the mirrors. */
@@ -366,12 +373,24 @@ export class Ring {
     const loggedOut = link ? undefined : { ...this.status, needsLogin: true };
     return this.#loading ??= readJson("status.json", {}, { ifLoggedOut: loggedOut }).then((status = this.status) => {
       this.#loading = undefined;
-      const hadLogin = status === loggedOut || (this.hasSecret && !this.status?.needsLogin);
-      this.hasLostLogin = !link && status?.needsLogin === true && (hadLogin || this.hasLostLogin);
+      const isOther = this.hasLogin && (status?.needsLogin || status?.user !== this.status?.user);
       this.status = status;
+      if (isOther || (status && status === loggedOut)) this.#noteLostLogin();
       this.#merge();
       this.#healthReader.read();
     });
+  }
+
+  /** Notes that the user has logged out. */
+  loseLogin(): void {
+    this.status = { ...this.status, needsLogin: true };
+    this.#noteLostLogin();
+  }
+
+  #noteLostLogin(): void {
+    if (this.hasLostLogin) return;
+    this.hasLostLogin = true;
+    this.#handlers.onLostLogin();
   }
 
   #merge(): void {

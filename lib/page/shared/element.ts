@@ -31,9 +31,12 @@ export function setAttributes(target: Element, attributes: Record<string, string
   }
 }
 
+/** After a logout, the parts of the page are `removed`. In the document, as each script has a copy of this module. */
+export type ClearedDocument = Document & { removed?: DocumentFragment };
+
 /** The element of the page with this id. */
 export function find<Kind extends Element>(id: string, kind: new () => Kind): Kind {
-  const found = document.getElementById(id);
+  const found = document.getElementById(id) ?? (document as ClearedDocument).removed?.getElementById(id);
   if (found instanceof kind) return found;
   throw new Error(`The page has no ${kind.name} "${id}"`);
 }

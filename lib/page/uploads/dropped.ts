@@ -1,14 +1,10 @@
 /** Dropped or selected files, with the names they will have in the ring. */
 import { exclusionReason } from "../../protocol/records/excluded_names.ts";
 import { topOf } from "../../protocol/records/name.ts";
-import { loadOnDemand } from "../load_on_demand.ts";
 import { nameAll } from "../../status/state.ts";
 
 /** `pathInLink` is the rest of the name after the folder of a link. It stays true when that folder is renamed. */
 export type NamedFile = { name: string; file: File; pathInLink?: string | undefined };
-
-/** A photo whose file is younger than this is probably a copy that a phone has made for the page, in milliseconds. */
-const freshMs = 10 * 60_000;
 
 /** The dropped files, including those in dropped folders. */
 export async function readDrop(transfer: DataTransfer): Promise<NamedFile[]> {
@@ -42,20 +38,6 @@ export function placeFiles(files: readonly NamedFile[], folder: string): NamedFi
   const isSite = files.some(({ name }) => name === `${top}index.html`);
   const cut = tops.size === 1 && isSite ? top.length : 0;
   return files.map(({ name, file }) => ({ name: folder + name.slice(cut), file }));
-}
-
-/** Gives fresh copies of photos the dates at which they were taken. */
-export async function withDates(files: readonly NamedFile[]): Promise<readonly NamedFile[]> {
-  const since = Date.now() - freshMs;
-  const isFresh = ({ file }: NamedFile) => file.type === "image/jpeg" && file.lastModified > since;
-  // If the server does not answer, the uploads report that.
-  const parts = files.some(isFresh) ? await loadOnDemand().catch(() => undefined) : undefined;
-  if (parts === undefined) return files;
-  const dated = [];
-  for (const named of files) {
-    dated.push(isFresh(named) ? { ...named, file: await parts.withPhotoDate(named.file) } : named);
-  }
-  return dated;
 }
 
 /**

@@ -24,11 +24,9 @@ Deno.test({
     await page.getByLabel("Forget Ada's laptop").click();
     await page.getByText("You are using this computer now").waitFor();
     await page.click("#question-confirm");
-    await watched.waitForText("dialog.access [role=status]", "is still valid");
-    await watched.waitForCount("dialog.access li", 0);
-    await watched.waitForText("#state h1", "You were logged out");
-    await page.waitForSelector("dialog.access [role=status]", { state: "visible" });
-    await page.waitForSelector("#servers-list", { state: "hidden" });
+    await watched.waitForText("main.login h1", "You were logged out");
+    await watched.waitForText("main.login [role=status]", "is still valid");
+    await watched.waitForCount("dialog.access, #servers-list", 0);
     assertStringIncludes((await type("list")).stderr, "does not accept this computer");
   },
 });

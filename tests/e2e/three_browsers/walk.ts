@@ -256,10 +256,12 @@ async function endLogin(
   await tab.waitUntil(`text("#files").includes("This folder is empty")`);
   const release = await tab.holdUpload(photo);
   for (const { id } of (await ask("logins.json")).logins) await ask(`end-login?id=${id}`, "POST");
-  await tab.waitUntil(`document.body.innerText.includes("You were logged out") && all("#who[hidden]").length`);
+  await tab.waitUntil(`document.body.innerText.includes("You were logged out") && all("#who, #files").length === 0`);
   await release();
   await tab.waitUntil(`text("#uploads-note").includes("log in again")`);
   await tab.shoot("ended");
+  // The page is loaded again after the upload.
+  await tab.assertNoError();
   await tab.logIn(secret);
   await tab.waitFor(".owner tr[data-name='Documents/IMG_8.jpg']");
   assertEquals(await findNames({ origin, secret }, "IMG_8"), ["Documents/IMG_8.jpg", "Rome/IMG_8.jpg"]);
