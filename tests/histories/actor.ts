@@ -46,6 +46,8 @@ export interface Result {
   readonly wrongRotation?: readonly string[];
   /** The visitors who got a wrong answer, or whose server has asked the others. */
   readonly unserved?: readonly string[];
+  /** The files of a new ring that a deploy has opened, and the harmless deploys that were refused. */
+  readonly lostPasswords?: readonly string[];
   /** The lists and reads that pass a part off as the whole, and those that are refused without need. */
   readonly partialLists?: readonly string[];
   /** The findings at a server that lacks private files, with their rules. */

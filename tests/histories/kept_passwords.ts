@@ -35,6 +35,14 @@ class PublicFiles {
     return Boolean(top) && !top?.startsWith(this.#site);
   }
 
+  /** Whether a file has the password of another rule than in `before`, so that another member reads it. */
+  hasFallenBack(name: string, before: PublicFiles): boolean {
+    const [was, now] = [before, this].map((side) => side.#rules.nearestPassword(name, side.#site));
+    if (was === undefined || now === undefined || was.member === now.member) return false;
+    const folderIn = (side: PublicFiles) => passwordIn(side.#all.get(`${was.site}_headers`)?.content ?? "")?.folder;
+    return was.site !== now.site || folderIn(before) !== folderIn(this);
+  }
+
   /** The files that everybody reads. */
   get open(): (readonly [string, Content])[] {
     return [...this.files].filter(([name]) => !this.hasPassword(name)).map(([name, { content }]) => [name, content]);
@@ -94,6 +102,12 @@ export class KeptPasswords {
       openedBy(content) !== undefined && openedBy(content) === passwordIn(model.files.get(name)?.content ?? "")?.folder;
     const hasConsent = writes.every((write) => leafOf(write.name) !== "_headers" || isConsent(write));
     if (!hasConsent && open.some((name) => leafOf(name) !== "_headers" && before.hasPassword(name))) return true;
+    if (after.files.keys().some((name) => after.hasFallenBack(name, before))) return true;
+    // An upload with the content of a deleted file is a rename.
+    const deleted = [...before.files].filter(([name]) => !files.has(name) && before.hasPassword(name));
+    if (writes.some(({ content, source }) => !source && deleted.some(([, old]) => old.content === content))) {
+      return true;
+    }
     const hadPassword = ({ source }: Write) =>
       source !== undefined &&
       (before.hasPassword(source.name) || this.#hadPassword.has(`${source.name} ${source.content}`));

@@ -154,7 +154,7 @@ export const rules = {
   site: wrongSiteReaders,
 
   /** With a site folder, no write opens what has a password, unless `_headers` says so. */
-  passwords: ({ lostPasswords }: Evidence) => lostPasswords,
+  passwords: ({ lostPasswords, result }: Evidence) => [...lostPasswords, ...result.lostPasswords ?? []],
 
   /** A dry run foretells whether its command is refused, what it opens, and which links gain files. */
   dryRuns: wrongDryRuns,

@@ -11,6 +11,11 @@ export interface Protection {
   readonly path: string;
   /** That path from the top of the site, if the rule is in the `_headers` of another folder. */
   readonly realm?: string;
+  /**
+   * The decoded path of a folder, if the rule names only that, as `/staff/` does. Such a rule protects the files in the
+   * folder that would be public without it. It gives way to every other password, and opens no private file.
+   */
+  readonly fallbackIn?: string;
   /** The SHA-256 of each `name:password`; none if only the secret gives access. */
   readonly users: readonly string[];
   /** Whether the site also sets `Cache-Control` for the file. */

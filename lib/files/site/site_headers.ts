@@ -16,6 +16,8 @@
  *     /members/*
  *       Basic-Auth: ada:secret grace:hopper
  *
+ * Passwords for a path with a final slash, such as `/members/`, also protect the otherwise public files of that folder.
+ *
  * If a line with passwords belongs to no path, nobody can know which files are protected. Servers refuse such a file
  * ({@linkcode headersProblem}). If the ring has one already, only the ring's secret gives access to its site.
  *
@@ -43,6 +45,9 @@ const keptLengthMax = 4096;
 
 /** The longest line, in characters. */
 const lineLengthMax = 2000;
+
+/** How deep a folder with a rule such as `/members/` can be. To check thousands of folders would take too long. */
+const folderDepthMax = 64;
 
 /** How often the values of a file may use `:name` and `:splat`. Each use adds up to a whole path to a reply. */
 const placeholdersMax = 1000;
@@ -91,6 +96,8 @@ export class SiteHeaders {
   readonly #withColon = new PathTable<Rule>();
   /** The last results of `find`, by path. */
   readonly #found = new BoundedMap<string, ReplyFields>(keptMax);
+  /** Whether a rule with passwords has a final slash. */
+  readonly #hasFolderRules: boolean;
   /** The paths of the rules that ask for a password. */
   readonly protectedPaths: readonly string[];
   /** The same rules with their users, as texts that can be compared. */
@@ -157,6 +164,7 @@ export class SiteHeaders {
       if (isFlaw) flaws.push({ line, reason });
     }
     this.protectedPaths = usable.filter(({ users }) => users !== undefined).map(({ path }) => path);
+    this.#hasFolderRules = this.protectedPaths.some((path) => path.length > 1 && path.endsWith("/"));
     this.passwordRules = new Set(usable.flatMap(({ path, users }) => users ? `${path} ${users.toSorted()}` : []));
     this.problems = problems;
     this.hasFields = usable.some(({ fields, hasColon }) => fields.size > 0 && !hasColon);
@@ -200,16 +208,35 @@ export class SiteHeaders {
     const byLength = this.#rulesWithUsers(path).toSorted((one, other) => one.path.length - other.path.length);
     const innermost = byLength.toSorted((one, other) => depthOf(one) - depthOf(other)).at(-1);
     const rule = innermost?.users === undefined ? byLength.at(-1) : innermost;
-    if (rule?.users === undefined) return undefined;
+    if (rule?.users === undefined) return this.#fallbackFor(path);
     const setsCaching = this.#table.match(path).some(({ rule: other }) =>
       isCoveredBy(other.path, rule.path) && other.fields.get("Cache-Control") !== undefined
     );
     return { path: rule.path, users: rule.users, setsCaching };
   }
 
+  /** The passwords of the innermost folder above a path whose rule has a final slash, unless an exception is in it. */
+  #fallbackFor(path: string): Protection | undefined {
+    if (!this.#hasFolderRules) return undefined;
+    const parts = path.split("/", folderDepthMax + 2);
+    for (let depth = parts.length - 1; depth > 1; depth--) {
+      const fallbackIn = `${parts.slice(0, depth).join("/")}/`;
+      const { rule } = this.#protected.match(fallbackIn).findLast(({ rule }) => rule.path.endsWith("/")) ?? {};
+      if (rule === undefined) continue;
+      const { length } = rule.path;
+      const isException = (other: Rule) =>
+        other.users === undefined && other.path.length >= length && depthOf(other) >= Math.min(depthOf(rule), length);
+      if (rule.users === undefined || this.#rulesWithUsers(path).some(isException)) return undefined;
+      return { path: rule.path, users: rule.users, setsCaching: false, fallbackIn };
+    }
+    return undefined;
+  }
+
   /** The paths of all rules whose passwords match a decoded path, also if another rule decides; none if it is public. */
   matchingPaths(path: string): readonly string[] {
-    if (this.protectionOf(path) === undefined) return [];
+    const protection = this.protectionOf(path);
+    if (protection === undefined) return [];
+    if (protection.fallbackIn !== undefined) return [protection.path];
     return this.#rulesWithUsers(path).flatMap((rule) => rule.users === undefined ? [] : rule.path);
   }
 

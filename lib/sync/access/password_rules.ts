@@ -4,7 +4,7 @@
  */
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { type Guard, guardAmong } from "../../files/access/site_rules.ts";
+import { fallbackOf, type Guard, guardAmong } from "../../files/access/site_rules.ts";
 import { decodeRules, ruleBytesMax } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
@@ -83,11 +83,10 @@ export class PasswordRules {
   passwordOf(name: string): Guard | undefined {
     const { site } = this.#privacy;
     const own = guardAmong(name, { headersIn: (folder) => this.headersIn(folder), closed: undefined });
-    if (own !== undefined || site === undefined || name.startsWith(site) || !isPublished(this.#privacy, name)) {
-      return own;
-    }
+    if (site === undefined || name.startsWith(site) || !isPublished(this.#privacy, name)) return own;
+    if (own !== undefined && fallbackOf(own.protection) === undefined) return own;
     const headersIn = (folder: string) => folder === "" ? this.headersIn(site) : undefined;
     const guard = guardAmong(name, { headersIn, closed: undefined });
-    return guard && { ...guard, site };
+    return guard === undefined || (own && fallbackOf(guard.protection)) ? own : { ...guard, site };
   }
 }

@@ -1,10 +1,19 @@
 /** Finds passwords in an upload that protect less than their author probably thinks. */
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
+import { isContent } from "../../files/access/kept_passwords.ts";
+import { isCovered } from "../../files/access/readers.ts";
 import { usersOf } from "../../files/access/site_rules.ts";
 import { rulePathOf } from "../../files/site/path_table.ts";
 import { likeHeaders, type SiteHeaders } from "../../files/site/site_headers.ts";
-import { folderAbove, foldersAbove, headersName, isHeadersFile, quotePath } from "../../protocol/records/name.ts";
+import {
+  folderAbove,
+  foldersAbove,
+  headersName,
+  isHeadersFile,
+  isWithin,
+  quotePath,
+} from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { findMeantAmong } from "../access/meant_place.ts";
 import { PasswordRules } from "../access/password_rules.ts";
@@ -54,16 +63,52 @@ export async function findPasswordGaps(
   return sentences;
 }
 
-/** A warning for each `_headers` that `.ringignore` leaves out, although it has passwords for uploaded files. */
-export function findIgnoredPasswords({ files, ignoredHeaders = [] }: LocalFiles): readonly string[] {
-  return ignoredHeaders.flatMap(({ path, name }) => {
+/**
+ * Refuses an upload with a file that lacks its password because `.ringignore` leaves out a `_headers`. The server
+ * cannot know of that file.
+ *
+ * @throws {LocalError} Unless the file is private, has `! Basic-Auth`, or gets a password that is as good.
+ */
+export async function assertNoIgnoredPassword(
+  remote: Remote,
+  { found: { files, places, ignoredHeaders = [] }, deleted = [] }: {
+    readonly found: LocalFiles;
+    readonly deleted?: readonly { readonly name: string }[];
+  },
+): Promise<void> {
+  for (const { path, name: headers } of ignoredHeaders) {
     const size = ifFound(() => Deno.statSync(path))?.size ?? 0;
-    const passwordOf = readPasswords([{ path, name, size }]);
-    const meant = files.map((file) => file.name).filter((other) => passwordOf(other) !== undefined);
-    return meant.length === 0 ? [] : [
-      `${ignoreFileName} leaves out ${quotePath(path)}, so these files may lack their password${namesText(meant)}. ` +
-      `To upload it, add the line !${headersName}`,
-    ];
+    const passwordOf = readPasswords([{ path, name: headers, size }]);
+    const meant = files.map(({ name }) => name.normalize()).filter((name) =>
+      isContent(name) && passwordOf(name) !== undefined && !places.some((place) => isWithin(name, place))
+    );
+    if (meant.length === 0) continue;
+    const shown = await remote.ask((client) => findPublic(client, meant));
+    const pending = [...deleted.map(({ name }) => ({ name })), ...files];
+    const rules = (await PasswordRules.download(remote, shown)).after(pending);
+    const wanted = rules.after([{ path, name: headers }]);
+    const open = shown.filter((name) => {
+      const [should, is] = [wanted.passwordOf(name), rules.passwordOf(name)];
+      if (should === undefined) return false;
+      if (is === undefined) return !isDeclaredOpen(name, { rules, within: should.place });
+      // The ring may have its own version of the ignored file, with other passwords.
+      const isOwn = is.site === should.site && is.place.length >= should.place.length;
+      return !isOwn && !isCovered({ users: usersOf(should), place: name }, is);
+    });
+    if (open.length === 0) continue;
+    throw new LocalError(
+      `Nothing was changed, as ${ignoreFileName} leaves out ${quotePath(path)}, and these files would lack their ` +
+        `password${namesText(open)}. To upload it, add the line !${headersName} to ${ignoreFileName}; ` +
+        "or take its passwords out",
+    );
+  }
+}
+
+/** Whether a `_headers` says `! Basic-Auth` for a file, and for no more than the folder `within`. */
+function isDeclaredOpen(name: string, { rules, within }: { rules: PasswordRules; within: string }): boolean {
+  return ["", ...foldersAbove(name)].some((folder) => {
+    const path = rules.headersIn(folder)?.exceptionFor(`/${name.slice(folder.length)}`)?.path;
+    return path !== undefined && (!path.includes("*") || (folder + fixedStartOf(path)).startsWith(within));
   });
 }
 
@@ -91,11 +136,10 @@ interface UploadedHeaders {
 async function findGaps(remote: Remote, { headers, folder, files, gone }: UploadedHeaders): Promise<readonly string[]> {
   const names = new Set(files.map(({ name }) => name.normalize()).filter((name) => name.startsWith(folder)));
   const ruleOf = (name: string) => headers.protectionOf(`/${name.slice(folder.length)}`)?.path;
-  // `/*` also matches the `_headers` itself.
-  const isContent = (name: string) => !/(?:^|\/)_(?:headers|redirects)[^/]*$/.test(name) || ruleOf(name) !== "/*";
+  const isMeant = (name: string) => isContent(name) || ruleOf(name) !== "/*";
   const rulesOf = (name: string) => headers.matchingPaths(`/${name.slice(folder.length)}`);
   const findUnused = () =>
-    new Set(headers.protectedPaths).difference(new Set(names.values().filter(isContent).flatMap(rulesOf)));
+    new Set(headers.protectedPaths).difference(new Set(names.values().filter(isMeant).flatMap(rulesOf)));
   const lacking = [...findUnused()].map((path) => folder + fixedStartOf(path));
   const inRing = lacking.length === 0 ? [] : await remote.ask((client) => listStarts(client, lacking));
   for (const name of inRing) if (!gone.has(name)) names.add(name);
@@ -117,7 +161,7 @@ async function findGaps(remote: Remote, { headers, folder, files, gone }: Upload
     }
     if (path === "/*") {
       // All files are exempt, and this one is for later files.
-      if (names.values().some(isContent)) return [];
+      if (names.values().some(isMeant)) return [];
       return "protects no file: its folder has no others. If its pages have moved, move it to their folder";
     }
     const meant = findMeantAmong(fixedStartOf(path), names.values().map((name) => name.slice(folder.length)));

@@ -129,11 +129,11 @@ testWithSite("an undo or a restore says that an older password works again", asy
   assertEquals((await owner.run("undo")).json.otherPasswords, undefined);
 });
 
-testWithSite("a deploy says that an inner folder has fallen back to the passwords around it", async (owner) => {
+testWithSite("a deploy does not let an inner folder fall back to the passwords around it", async (owner) => {
   await fill(owner, { "www/members/board/_headers": rulesWith("grace:hopper"), "www/members/board/b.txt": "b" });
   owner.save({ "site/members/board/b.txt": "b" });
   const { output } = await owner.run("sync ~/site/");
-  assertStringIncludes(output, 'other passwords open 1 file: "www/members/board/b.txt"');
+  assertStringIncludes(output, '"www/members/board/b.txt" would lose its password');
 });
 
 testWithSite("a deploy without a start page asks at a terminal, and warns a script", async (owner) => {

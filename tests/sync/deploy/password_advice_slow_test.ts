@@ -1,7 +1,6 @@
 /** The warnings and refusals about `_headers`. Each test follows the printed advice, and then visits the site. */
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
-import { useTerminal } from "../../cli/terminal.ts";
 import { statusesOf, statusFor, visit } from "../../server/access/site_ring.ts";
 
 type Texts = Readonly<Record<string, string | undefined>>;
@@ -80,7 +79,7 @@ testAsOwner(
 
 testAsOwner("a deploy warns of a _headers that its renamed pages have left behind", async (owner) => {
   await deploy(owner, site);
-  const renamed = { "members/a.html": undefined, "members/_headers.gz": "", "club/a.html": "a" };
+  const renamed = { "members/a.html": undefined, "members/_headers.gz": "", "club/a.html": "edited" };
   assertStringIncludes(await deploy(owner, renamed), "protects no file: its folder has no others");
   await deploy(owner, {
     "members": undefined,
@@ -145,21 +144,5 @@ for (const command of ["sync ~/site/", "put ~/site/ --to www/"]) {
     assertEquals(await statusesOf(owner, "/", "/members/a", "/old%20docs/a"), [200, 401, 302]);
     const headers = { Authorization: `Basic ${btoa("ada:secret")}` };
     assertEquals((await visit(owner.ring.server(), { target: "/members/a", headers })).header("x-robots-tag"), "none");
-  });
-}
-
-for (const [how, text] of [["lost", undefined], ["emptied", ""]]) {
-  testAsOwner(`a deploy that has ${how} the board's _headers asks at a terminal, and warns a key`, async (owner) => {
-    const name = "members/board/_headers";
-    await deploy(owner, { ...site, [name]: ruleFor("/*", "grace:hopper"), "members/board/b": "b" });
-    using terminal = useTerminal(false);
-    await assertRejects(() => deploy(owner, { [name]: text }), Error, "add --yes");
-    assertEquals(await statusFor(owner, ["ada:secret", "/members/board/b"]), 401);
-    owner.logIn(await owner.addKey({ name: "ci", read: [], write: ["www/"] }));
-    const output = await deploy(owner, {}, "sync ~/site/ --yes");
-    for (const said of [output, `${terminal.questions}`]) {
-      assertStringIncludes(said, 'other passwords open 1 file: "www/members/board/b"');
-    }
-    assertEquals(await statusesOf(owner, "/members/board/b"), [401]);
   });
 }

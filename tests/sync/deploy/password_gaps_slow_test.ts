@@ -17,7 +17,8 @@ const sites: readonly [files: string, paths: string, warning: string | undefined
   ["café/a.txt", "/caf%C3%A9/*", undefined],
   ["members.html members.txt", "/members/*", 'a similar name, which may have the same text: "members.txt"'],
   ["members.html members.txt", "/members/* /members.txt", undefined],
-  ["members/index.html members/_payload.json", "/members/", '"members/_payload.json"'],
+  ["members/index.html members/_payload.json", "/members", '"members/_payload.json"'],
+  ["members/a.pdf", "/members/", undefined],
   ["a/b.html _next/data/x1/a/b.json", "/a/*", '"_next/data/x1/a/b.json"'],
   ["a/index.html page-data/a/page-data.json", "/a/*", '"page-data/a/page-data.json"'],
   ["members.html members.png other.txt", "/members", undefined],
@@ -37,16 +38,6 @@ for (const command of ["sync", "put"]) {
       }
     },
   );
-
-  testWithoutSite(`ring ${command} warns if .ringignore leaves out the passwords of uploaded files`, async (owner) => {
-    owner.save({ "site/index.html": "", "site/a/b.txt": "", "site/a/_headers": rulesFor("/*") });
-    const lists = { "_*": true, "*\n!*/\n!*.txt": true, "_*\n!_headers": false, "a/": false, "a/*": false };
-    for (const [list, warns] of Object.entries(lists)) {
-      owner.save({ "site/.ringignore": list });
-      const { output } = await owner.run(`${command} ~/site/ --dry-run`);
-      assertEquals(output.includes('may lack their password: "a/b.txt"'), warns, list);
-    }
-  });
 
   testWithoutSite(`ring ${command} explains a path that repeats the folder of its _headers`, async (owner) => {
     owner.save({ "site/a/b.txt": "", "site/a/_headers": rulesFor("/a/*") });
