@@ -55,5 +55,4 @@ Deno.test("a visitor gets no log, no trash and no plan, even of public files", a
   assertEquals((await past.log({ limit: 10 })).commands, []);
   await assertRejects(() => past.trash.list(trash), StatusError);
   assertEquals((await past.planRestore({ prefix: "", at: Date.now() - 1000, after: "" })).steps, []);
-  assertEquals(past.listVersions({ item: "a.txt" }).records, []);
 });

@@ -7,7 +7,7 @@
 import type { Exception } from "./exceptions.ts";
 import type { Intent, Model, Write } from "./model.ts";
 import { encodePath, isFolder, isWithin, mountedFolder } from "./names.ts";
-import { type Grant, isBeforeLink, type Person, visitors } from "./people.ts";
+import { type Grant, isBeforeGrant, type Person, visitors } from "./people.ts";
 import type { Step } from "./script.ts";
 import type { Ring, Server } from "./servers.ts";
 import { followLink } from "./steps/access.ts";
@@ -232,7 +232,7 @@ function namesAt({ files }: View, place: string): string[] {
 /** The versions from before the link that its guest has brought back. */
 function* restoredByGuest({ person, intent, isOk }: Played): Generator<string> {
   for (const { name, source } of isOk ? intent.writes ?? [] : []) {
-    if (source === undefined || !isBeforeLink(person, source)) continue;
+    if (source === undefined || !isBeforeGrant(person, source)) continue;
     yield `${person.name} has brought back ${source.content} of ${name}`;
   }
 }

@@ -36,7 +36,7 @@ import {
   parentOf,
   passwordIn,
 } from "./names.ts";
-import { everybody, isBeforeLink, isReaderOf, isWriterOf, type Person, type Visitor } from "./people.ts";
+import { everybody, isBeforeGrant, isReaderOf, isWriterOf, type Person, type Visitor } from "./people.ts";
 import { type Deployed, type PutBy, putByAfter } from "./spared_files.ts";
 import type { Setup } from "./script.ts";
 import { RingPrivacy } from "./ring_privacy.ts";
@@ -338,7 +338,7 @@ export class Model {
     const { name, content } = version;
     const hasPasswords = leafOf(name) === "_headers" && passwordIn(content) !== undefined;
     const isGranted = (hasPasswords ? isWriterOf : isReaderOf)(person, name);
-    return (isGranted && !isBeforeLink(person, version)) || this.readersOf(version).has(person.visitor);
+    return (isGranted && !isBeforeGrant(person, version)) || this.readersOf(version).has(person.visitor);
   }
 
   /** The readers that a version takes along when it is copied. */

@@ -43,7 +43,7 @@ export interface Person {
   missed?: Set<Version>;
   /** The places that a link has left, and the step that has taken it from the last one. */
   moves?: { readonly places: readonly string[]; readonly by: number };
-  /** When a link was made, has moved or has come back, in milliseconds since 1970. */
+  /** When a key or a link was made, or a link has moved or come back, in milliseconds since 1970. */
   pastFrom?: number;
   /** The contents that the person has tried to add. */
   sent?: Set<Content>;
@@ -81,8 +81,11 @@ export function isWriterOf({ grant, link }: Person, name: string): boolean {
   return grant?.kind === "write" && isWithin(name, grant.place);
 }
 
-/** Whether a version was deleted or replaced before the link of a person was made. */
-export function isBeforeLink({ pastFrom = 0 }: Person, { endedAt = Infinity }: { readonly endedAt?: number }): boolean {
+/** Whether a version was deleted or replaced before the key or the link of a person was made. */
+export function isBeforeGrant(
+  { pastFrom = 0 }: Person,
+  { endedAt = Infinity }: { readonly endedAt?: number },
+): boolean {
   return endedAt <= pastFrom;
 }
 

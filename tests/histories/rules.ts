@@ -16,7 +16,7 @@ import { keptMs } from "./kept_contents.ts";
 import type { MirrorFindings } from "./mirrors/machines.ts";
 import type { Intent, Model, Version, Write } from "./model.ts";
 import { asset, type Content, foldersOf, isWithin, leafOf, mountedFolder, parentOf } from "./names.ts";
-import { isBeforeLink, isReaderOf, isWriterOf, type Person } from "./people.ts";
+import { isBeforeGrant, isReaderOf, isWriterOf, type Person } from "./people.ts";
 import { wrongPlaces, wrongThumbnails } from "./photos.ts";
 import { wrongSentences } from "./printed_readers.ts";
 import { wrongDryRuns } from "./dry_runs.ts";
@@ -233,7 +233,7 @@ export const rules = {
       const { content } = version ?? after.files.get(name) ?? {};
       if (!isExact || content === undefined || contents.includes(content)) continue;
       const mustGet = version !== undefined
-        ? isWriterOf(person, name) && isKept(version, setup)
+        ? isWriterOf(person, name) && !isBeforeGrant(person, version) && isKept(version, setup)
         : isShownTo(person, name) ||
           (person.name === person.visitor && after.files.get(name)?.readers.has(person.visitor));
       const status = answer === undefined ? "" : ` (${answer.status})`;
@@ -380,7 +380,7 @@ function* leaksTo({ sent, listed, model }: Evidence, isChosen: (person: Person) 
 function allowedIn({ person, name, version, preview }: Sent, model: Model): Content[] {
   const versions = model.versionsOf(name);
   if (version !== undefined && isWriterOf(person, name)) {
-    return versions.filter((old) => !isBeforeLink(person, old)).map(({ content }) => content);
+    return versions.filter((old) => !isBeforeGrant(person, old)).map(({ content }) => content);
   }
   // A preview also has a line for each unchanged file that its deploy takes over.
   const shown = [...model.files.values(), ...preview?.lines.values() ?? [], ...preview?.same ?? []];

@@ -34,6 +34,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "public", place: "bbb/", via: "cli" },
   { do: "password", name: "_headers", content: "password9:ada:bbb/" },
   { id: 30, do: "key", place: "bbb/", kind: "write" },
+  { do: "renewKey", guest: 30 },
   { do: "guess", guest: 30, name: "guessed.txt", content: "large31" },
   { do: "putLarge", name: "guessed.txt", content: "large35", breaks: true },
   { do: "getLarge", name: "guessed.txt", content: "large40" },

@@ -190,9 +190,9 @@ testWithNet("a link ends if a server that did not know it has removed its folder
 
 testWithNet("a key of the owner stays with the name of its folder, and keeps its past", async () => {
   await using home = await Home.start(["www/old"]);
-  await home.do("DELETE www/");
   const { key, body } = createKey({ name: "ci", read: [], write: ["www/"] });
   await home.ask((client) => client.put(keyFileOf("ci"), { size: body.length, body }));
+  await home.do("DELETE www/");
   await home.do("PUT www/new");
   await home.do("DELETE www/");
   const fields = { authorization: `Bearer ${passwordOf(home.secret, key)}` };

@@ -4,7 +4,14 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { type AccessKey, decodeKey, keyFileOf, keyNameError } from "../../protocol/internal_files/access_key.ts";
+import { optional } from "../../protocol/field.ts";
+import {
+  type AccessKey,
+  decodeKey,
+  keptPastOf,
+  keyFileOf,
+  keyNameError,
+} from "../../protocol/internal_files/access_key.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { foldersAbove, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { entranceOf } from "../../protocol/wire/entrances.ts";
@@ -160,13 +167,16 @@ async function addKey(client: RingClient, context: CommandContext, given: GivenF
   const key = keyIn(given);
   const item = keyFileOf(key.name);
   const former = await findRecord(client, item);
-  if (former !== undefined && decodeKey(key.name, await readText(client, item))?.isLink) {
+  const replaced = former && decodeKey(key.name, await readText(client, item));
+  if (replaced?.isLink) {
     throw new LocalError(
       `There is a share link with the name ${key.name}, which this key would revoke: choose another name, or first ` +
         `run \`ring key remove ${key.name}\``,
     );
   }
-  const password = await storeKey(client, { rights: key, secret, replaces: former?.stamp ?? "" });
+  const pastFrom = former && replaced && keptPastOf(key.write, { former: replaced, made: former.stamp });
+  const rights = { ...key, ...optional("pastFrom", pastFrom) };
+  const password = await storeKey(client, { rights, secret, replaces: former?.stamp ?? "" });
   if (former !== undefined) context.warn(`The old password of ${key.name} no longer works`);
   context.printAnswer(`name ${key.name}\npassword ${password}`);
   const status = await client.status();

@@ -37,6 +37,11 @@ export interface AccessKey {
    * stamp, or after that of the key, can end the link (`lib/server/access/link_ends.ts`).
    */
   readonly met?: Stamp;
+  /**
+   * For a key that has replaced one of its name: the folders that both may write, each with the stamp of the first key
+   * that could. In all other folders, a key sees the past from its own stamp on (`lib/files/access/key_past.ts`).
+   */
+  readonly pastFrom?: Readonly<Record<string, Stamp>>;
   /** For a link: the name as the owner has typed it, if a key cannot have that name. */
   readonly label?: string;
   /** For a link: the name of the person who has made it, for the guests. */
@@ -71,6 +76,27 @@ export function createKey(
   return { key, body: new TextEncoder().encode(encodeKey(key)) };
 }
 
+/** The stamp from which a key sees the past of a file, or of a whole folder. `made` is the stamp of the key's file. */
+export function pastFromOf(
+  { pastFrom = {} }: Pick<AccessKey, "pastFrom">,
+  { name, made }: { readonly name: string; readonly made: Stamp },
+): Stamp {
+  const normal = name.normalize();
+  return Object.entries(pastFrom)
+    .reduce((first, [folder, stamp]) => stamp < first && normal.startsWith(folder) ? stamp : first, made);
+}
+
+/** The `pastFrom` of a key that may `write` these folders, and replaces a `former` one with the stamp `made`. */
+export function keptPastOf(
+  write: readonly string[],
+  { former, made }: { readonly former: AccessKey; readonly made: Stamp },
+): Readonly<Record<string, Stamp>> {
+  const isIn = (folders: readonly string[], name: string) => folders.some((one) => name.startsWith(one.normalize()));
+  const kept = [...write, ...former.write, ...Object.keys(former.pastFrom ?? {})].map((folder) => folder.normalize())
+    .filter((folder) => isIn(write, folder) && isIn(former.write, folder));
+  return Object.fromEntries(kept.map((name) => [name, pastFromOf(former, { name, made })]));
+}
+
 /** The file or the folder of a link, as its key has it. */
 export function placeOfLink({ read, write, add = [], files = [] }: Omit<AccessKey, "name" | "nonce">): string {
   return [...read, ...write, ...add, ...files][0] ?? "";
@@ -95,10 +121,10 @@ export function keyFileOf(name: string): string {
   return internalNames.keys + name;
 }
 
-/** The content of the file. Older servers may ignore `isLink`, `met`, `label`, `from` and `cover`. */
+/** The content of the file. Older servers may ignore `isLink`, `met`, `pastFrom`, `label`, `from` and `cover`. */
 export function encodeKey(key: Omit<AccessKey, "name">): string {
-  const { write, read, nonce, add, until, bytes, files, isLink = false, met, label, from, cover } = key;
-  const fields = { write, read, nonce, add, until, bytes, files, isLink, met, label, from, cover };
+  const { write, read, nonce, add, until, bytes, files, isLink = false, met, pastFrom, label, from, cover } = key;
+  const fields = { write, read, nonce, add, until, bytes, files, isLink, met, pastFrom, label, from, cover };
   return `${JSON.stringify({ version: versionOf(key), ...fields, hidesPlaces: key.hidesPlaces })}\n`;
 }
 
@@ -131,7 +157,7 @@ export function decodeKey(
     return undefined;
   }
   const fields: Partial<Record<string, unknown>> = { ...value };
-  const { version, write, read, nonce, add, until, bytes, files, met, label, from } = fields;
+  const { version, write, read, nonce, add, until, bytes, files, met, pastFrom, label, from } = fields;
   if (typeof nonce !== "string" || nonce.length < 32) return undefined;
   if (!areFolders(write) || !areFolders(read)) return undefined;
   // Older releases did not store `isLink`. They made links over HTTP, where each write names its program, and
@@ -144,6 +170,7 @@ export function decodeKey(
     nonce,
     ...(isLink !== false && { isLink: true as const }),
     ...(typeof met === "string" && isStamp(met) && { met }),
+    ...(areStamps(pastFrom) && { pastFrom }),
     ...(typeof label === "string" && { label }),
     ...(typeof from === "string" && { from }),
     ...(fields.cover === true && { cover: true as const }),
@@ -163,6 +190,11 @@ export function decodeKey(
       ...(fields.hidesPlaces === true && { hidesPlaces: true }),
     }
     : undefined;
+}
+
+function areStamps(value: unknown): value is Readonly<Record<string, Stamp>> {
+  return typeof value === "object" && value !== null && areFolders(Object.keys(value)) &&
+    Object.values(value).every((stamp) => typeof stamp === "string" && isStamp(stamp));
 }
 
 function areFiles(value: unknown): value is readonly string[] {

@@ -137,8 +137,9 @@ function isNewFor(reader: Reader, arrival: Arrival): boolean {
   if (!shows(after, name) || sources.some((source) => shows(now, source))) return false;
   if (earlier !== undefined) return !shows([...now, ...former], earlier) || isBefore(reader, arrival);
   if (arrival.isRevert && shows(now, name)) return isBefore(reader, arrival);
-  // A key has the deleted files where it may write.
-  return isLink === true || sources.length > 0 || !shows(write.map((folder) => folder.normalize()), name);
+  // Where a key may write, it has the files that were deleted since it was made.
+  return isLink === true || sources.length > 0 || (arrival.endedAt ?? Infinity) <= reader.made ||
+    !shows(write.map((folder) => folder.normalize()), name);
 }
 
 function gainOf([reader, files]: [Reader | undefined, ReadonlyMap<string, boolean>]): Gain {

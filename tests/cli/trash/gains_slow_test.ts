@@ -122,8 +122,8 @@ testAsOwner("the link of a renamed album survives the restore of a version from 
 
 testAsOwner("a key learns only that guests see its files, and nothing about other folders", async (owner) => {
   await put(owner, { "album/cake": "cake", "album/passport": "passport", "tax/a": "a", "tax/b": "b" });
-  await type(owner, `delete album/passport; ${share}; key add adviser --link --read tax/ --json; delete album/`);
   const password = await owner.addKey({ name: "ben", write: ["album/"], read: [] });
+  await type(owner, `delete album/passport; ${share}; key add adviser --link --read tax/ --json; delete album/`);
   const { text } = await askPage(owner, "POST undelete?name=album/&dry-run", password);
   assertEquals(JSON.parse(text).gains, [{ count: 2, names: ["album/passport", "album/cake"], deletedBefore: 1 }]);
   owner.logIn(password);

@@ -87,10 +87,11 @@ testWithoutSite("list, restore and purge name a server that has more deleted fil
 }, { hasSecret: false, server: { bytesMax: 100_000 } });
 
 testAsOwner("the whole bin of a key is that of its folders, and --at limits a list", async (owner) => {
+  const password = await owner.addKey({ name: "anna", write: ["f/", "d/"], read: ["e/"] });
   await useNamesAgain(owner);
   const time = await put(owner, { "a/secret": "s", "e/secret": "s", "f/own": "o" });
   await owner.run("delete a/ e/ f/");
-  owner.logIn(await owner.addKey({ name: "anna", write: ["f/", "d/"], read: ["e/"] }));
+  owner.logIn(password);
   assertEquals(await bin(owner), ["d/free", "f/own"]);
   const all = JSON.stringify(await owner.run("list --deleted"));
   assertEquals(["d/used", "secret", "delete d/"].map((text) => all.includes(text)), [true, false, false]);

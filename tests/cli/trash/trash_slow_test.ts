@@ -155,8 +155,8 @@ testWithoutSite("a purge spares a file that was deleted after the user has seen 
 
 testWithoutSite("a key has the bin of the folders that it may write, and cannot empty it", async (owner) => {
   await put(owner, { "d/a": "a", "secret/b": "b" });
-  await owner.run("delete d/a secret/b");
   const key = await owner.addKey({ name: "anna", write: ["d/"], read: ["secret/"] });
+  await owner.run("delete d/a secret/b");
   const { text } = await askPage(owner, "GET deleted.json?name=d/", key);
   assertEquals([text.includes("d/a"), text.includes("secret")], [true, false]);
   for (const line of ["GET deleted.json", "GET deleted.json?name=secret/", "POST undelete", "POST empty?name=d/"]) {

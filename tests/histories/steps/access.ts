@@ -130,11 +130,36 @@ export const key: StepKind<Grant> = {
       const result = await actor.ring("key", "add", `key${id}`, `--${kind}`, place);
       const [password] = /key\.\S+/.exec(result.text) ?? [];
       if (password !== undefined) {
-        model.guests.set(id, personWithKey(`key${id}`, { password, grant: { place, kind } }));
+        model.guests.set(id, {
+          ...personWithKey(`key${id}`, { password, grant: { place, kind } }),
+          pastFrom: Date.now(),
+        });
       }
       return result;
     },
   }),
+};
+
+/** Adds a key again under its name. It gets a new password, and keeps the past of its folder. */
+export const renewKey: StepKind<{ readonly guest: number }> = {
+  weight: 2,
+  choose: (dice) => ({ guest: dice.pick(dice.model.guests.keys()) }),
+  plan(step, { actor, model }) {
+    const guest = model.guests.get(step.guest);
+    if (guest?.login === undefined || guest.grant === undefined) return undefined;
+    const { name, grant } = guest;
+    return {
+      guest: step.guest,
+      async run() {
+        const result = await actor.ring("key", "add", name, `--${grant.kind}`, grant.place);
+        const [password] = /key\.\S+/.exec(result.text) ?? [];
+        if (password !== undefined) {
+          model.guests.set(step.guest, { ...guest, ...personWithKey(name, { password, grant }) });
+        }
+        return result;
+      },
+    };
+  },
 };
 
 /**

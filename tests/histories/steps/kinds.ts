@@ -2,7 +2,7 @@
  * All kinds of steps, by the names that scripts use. To add a kind, write a `StepKind` in the file of its topic, and
  * add it here. Shortest histories are kept as tests, so names and fields must keep their meaning.
  */
-import { changeSecret, close, key, link, open, password, revoke } from "./access.ts";
+import { changeSecret, close, key, link, open, password, renewKey, revoke } from "./access.ts";
 import { add, resume, upload } from "./additions.ts";
 import { lackingBackup, nights } from "./backups.ts";
 import { listDeleted, purgeDeleted, restoreMoved, undelete } from "./trash.ts";
@@ -60,6 +60,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     public: open,
     password,
     key,
+    renewKey,
     link,
     relink,
     revoke,

@@ -7,7 +7,7 @@ import { keptMs } from "../kept_contents.ts";
 import type { Files, Model, Past, Readers, Version, Write } from "../model.ts";
 import { encodePath, foldersOf, isFolder, isWithin, mountedFolder } from "../names.ts";
 import { findLaterDeploy, findLostPast, findObstacle } from "../obstacles.ts";
-import { isBeforeLink } from "../people.ts";
+import { isBeforeGrant } from "../people.ts";
 import { RingPrivacy } from "../ring_privacy.ts";
 import { Ring, type Server } from "../servers.ts";
 import { look } from "../view.ts";
@@ -193,7 +193,7 @@ export const revert: StepKind<Revert> = {
         : { name: to, ...copyOf(source), isOverS3: true },
     ];
     const time = source.endedAt;
-    const mustSucceed = !isBeforeLink(actor.person, source) && !findObstacle(writes, { scene }) &&
+    const mustSucceed = !isBeforeGrant(actor.person, source) && !findObstacle(writes, { scene }) &&
       !findLostPast([name], { scene, time });
     const stamp = encodeURIComponent(source.stamp);
     if (to === undefined) {

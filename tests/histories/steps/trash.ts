@@ -14,6 +14,7 @@ import {
   ruleLeaves,
 } from "../names.ts";
 import { findLostPast, findObstacle } from "../obstacles.ts";
+import { isBeforeGrant, isWriterOf } from "../people.ts";
 import { askPage } from "./past.ts";
 import type { Dice, StepKind } from "./step.ts";
 
@@ -29,13 +30,15 @@ function chooseInTrash(dice: Dice): InTrash {
   return { place: dice.pick(["", name, ...foldersOf([name])]), via: dice.oneOf("cli", "page") };
 }
 
-/** Lists the deleted files of a folder. */
+/** Lists the deleted files of a folder. A key gets those that were deleted since it was made. */
 export const listDeleted: StepKind<InTrash> = {
   weight: 10,
-  choose: chooseInTrash,
+  choose: (dice) => ({ ...chooseInTrash(dice), ...dice.guest() }),
   plan({ place: given, via }, scene) {
     const { actor, setup } = scene;
     const [bin, place] = [new TrashModel(scene), isFolder(given) ? given : parentOf(given)];
+    const { person } = actor;
+    if (person.link !== undefined || !isWriterOf(person, place)) return undefined;
     const describe = (files: readonly { name: string; content: string }[]) =>
       new Set(files.filter(({ name }) => !bin.unknown.has(name)).map(({ name, content }) => `${content} of ${name}`));
     return {
@@ -48,7 +51,7 @@ export const listDeleted: StepKind<InTrash> = {
         if (!result.isOk || (setup.hasLittleRoom && scene.ring.live.length > 1)) return result;
         const { files }: { files: { name: string; sha256: string }[] } = JSON.parse(result.text);
         const listed = describe(files.map(({ name, sha256 }) => ({ name, content: contentOf(sha256) })));
-        const due = describe(bin.filesAt(place));
+        const due = describe(bin.filesAt(place).filter((version) => !isBeforeGrant(person, version)));
         const wrongTrash = [...listed.symmetricDifference(due)].map((file) =>
           `the bin ${due.has(file) ? "lacks" : "has"} ${file}`
         );

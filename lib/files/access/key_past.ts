@@ -1,0 +1,81 @@
+/**
+ * The past as a key or a link sees it: nothing that was deleted, moved away or replaced before it was made
+ * (`Key.pastFrom`). The web server and the ring's port both pass their answers through these functions.
+ */
+import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import type { DeletedAnswer, DeletedFile, LogAnswer, VersionsAnswer } from "../../protocol/requests.ts";
+import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
+import { stampMillis } from "../../ring/stamp.ts";
+import { compareName } from "../../storage/store_rules.ts";
+import type { Past } from "../history/history.ts";
+import type { Key } from "./key.ts";
+
+/**
+ * The records of a file, the newest first, that were current during the time of a key. A guest gets them without the
+ * addresses and the commands of others.
+ */
+export function versionsFor(
+  key: Key,
+  { records, past }: { readonly records: readonly FileRecord[]; readonly past: Pick<Past, "endOf"> },
+): readonly FileRecord[] {
+  const from = key.pastFrom(records[0]?.name ?? "");
+  return records.filter((record, index) => {
+    if (record.stamp >= from || (index === 0 && !record.deleted)) return true;
+    // The record that replaced this version may have been dropped, so the store is asked when the version ended.
+    return !record.deleted && (records[index - 1]?.stamp ?? "") > from &&
+      (past.endOf(record) ?? 0) >= stampMillis(from);
+  }).map((record) => !key.isLink || factOf(record, "by") === key.name ? record : withoutAuthor(record));
+}
+
+function withoutAuthor(record: FileRecord): FileRecord {
+  return { ...record, more: withFacts(record.more, { by: undefined, what: undefined }) };
+}
+
+/**
+ * A page of versions for a key. `source` has answered: this server, or its stand-in. The last deletion and the mark of a
+ * purge stay in the page. They have no content, and without them a mirror would upload the file again.
+ */
+export async function versionPageFor(
+  key: Key,
+  { page, source, past }: {
+    readonly page: VersionsAnswer;
+    readonly source: { versions(name: string): readonly FileRecord[] | Promise<readonly FileRecord[]> };
+    readonly past: Pick<Past, "endOf">;
+  },
+): Promise<VersionsAnswer> {
+  const shown = new Map<string, ReadonlySet<string>>();
+  for (const name of new Set(page.records.map(({ name }) => name))) {
+    // An earlier name may be outside the folders of the key.
+    const records = name.startsWith(purgedFolder) || key.mayWrite(name) ? await source.versions(name) : [];
+    shown.set(
+      name,
+      new Set([...records.slice(0, 1), ...versionsFor(key, { records, past })].map(({ stamp }) => stamp)),
+    );
+  }
+  return { ...page, records: page.records.filter(({ name, stamp }) => shown.get(name)?.has(stamp)) };
+}
+
+/** The next page of the trash that has files for a key. `read` returns the whole page that follows a name. */
+export async function trashPageFor(
+  key: Key,
+  { after, read }: { readonly after: string; readonly read: (after: string) => Promise<DeletedAnswer> },
+): Promise<DeletedAnswer> {
+  const isShown = ({ deletion }: DeletedFile) => deletion.stamp >= key.pastFrom(deletion.name);
+  for (let start = after;;) {
+    const page = await read(start);
+    const [files, others] = [page.files.filter(isShown), page.others?.filter(isShown) ?? []];
+    const answer = { type: page.type, status: page.status, files, ...(others.length > 0 && { others }) };
+    if (page.next === undefined) return answer;
+    // The page may end at the name of a hidden file.
+    const next = [...files, ...others].map(({ record }) => record.name).sort(compareName).at(-1);
+    if (next !== undefined) return { ...answer, next };
+    start = page.next;
+  }
+}
+
+/** A page of the log for a key that may write all files. */
+export function logPageFor(key: Key, { next, ...page }: LogAnswer): LogAnswer {
+  const from = key.pastFrom("");
+  const commands = page.commands.filter(({ until }) => until > stampMillis(from));
+  return { ...page, commands, ...(next !== undefined && next > from && { next }) };
+}
