@@ -109,13 +109,6 @@ export const deployBugs: readonly PlantedBug[] = [
     replace: "!readers.isKnown",
   },
   {
-    name: "a file that a deploy keeps loses its password",
-    rule: "deploy",
-    file: "lib/sync/deploy/no_site_folder/deploy_readers.ts",
-    find: "records, isKept: () => false",
-    replace: "records, isKept: () => true",
-  },
-  {
     name: "a deploy deletes the folder of a program for WebDAV",
     rule: "deploy",
     file: "lib/protocol/internal_files/marker.ts",
@@ -124,17 +117,17 @@ export const deployBugs: readonly PlantedBug[] = [
   },
   {
     name: "a new repository of restic is public",
-    rule: "privacy",
+    rule: "guesses",
     file: "lib/web/restic.ts",
     find: `{ program: "restic" }`,
     replace: "{}",
   },
   {
     name: "a new state of Terraform is public",
-    rule: "privacy",
-    file: "lib/files/access/no_site_folder/program_data.ts",
-    find: "if (!isForState && !isLoneConfig) return write;",
-    replace: "if (!isLoneConfig) return write;",
+    rule: "guesses",
+    file: "lib/files/access/plan_change.ts",
+    find: "if (!isOpen) continue;",
+    replace: "continue;",
   },
   {
     name: "the answer about readers ignores passwords",
@@ -153,7 +146,7 @@ export const deployBugs: readonly PlantedBug[] = [
   {
     name: "a deploy removes a password without a word",
     rule: "readers",
-    file: "lib/sync/deploy/no_site_folder/deploy_readers.ts",
+    file: "lib/cli/files/sync_steps.ts",
     find: "const ruled = ruledFolders(steps);",
     replace: "const ruled: string[] = [];",
   },

@@ -35,7 +35,7 @@ export interface Foretold {
 
 /** The differences between a dry run and its command. */
 export function* wrongDryRuns(evidence: Evidence): Generator<string> {
-  const { result, intent, setup, person, model, before, after } = evidence;
+  const { result, intent, setup, person, before, after } = evidence;
   const { foretold, isOk } = result;
   if (foretold === undefined) return;
   const { ok, refusal, opened = [], addedWithPassword = 0, files = [] } = foretold;
@@ -50,8 +50,6 @@ export function* wrongDryRuns(evidence: Evidence): Generator<string> {
   }
   if (refusal !== undefined) yield `the command succeeds, but its dry run has said: ${refusal}`;
   if (["move", "undo", "restore"].includes(result.command ?? "")) yield* wrongGains(evidence);
-  // Other rings get a guess about a deploy.
-  if (model.privacy.site === undefined && ["sync", "restore"].includes(result.command ?? "")) return;
   if (result.command === "sync") {
     const added = [...after.files].filter(([name, { readers }]) =>
       !before.files.has(name) && leafOf(name) !== "_headers" && readers.size > 0 && !readers.has("stranger")

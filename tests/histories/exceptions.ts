@@ -4,30 +4,14 @@
  *
  * A failing history is no reason for a new row: mend the product, unless the manual has always promised less.
  */
-import type { RingPrivacy } from "./ring_privacy.ts";
 
-/** The exceptions about who reads a file. All let the ring close more than the model does. See {@linkcode applies}. */
+/** The exceptions by which a step may make marks, where the site is `/`. */
 const aboutReaders = {
-  /** A name that was closed once may be closed again, also by an undo or a restore. */
-  nameStaysPrivate:
-    "A path stays private if you delete, replace or purge the file, undo a command, or restore an older backup.",
   copyStaysPrivate: "A copy or a moved file stays private, unless only the same people could read its new path.",
-  folderOfCopies: "A folder that gets copies of private files, or of files with a password, can become private.",
-  folderAfterUndo: "An undo or a restore can make such a folder public or private again.",
-  closedPreview: "An older version or a preview gets no more readers than it had, until you make its folder public.",
-  /** A preview that takes a password away has closed copies of the files that it spares. */
-  previewCopies: "A preview keeps its files as they were.",
-  changedPassword: "A deploy that removes a password marks the files that it keeps from other sources as private.",
+  folderOfCopies: "A new folder that gets the files of a private folder becomes private itself.",
   privateList: "`put`, `sync` and `mirror` keep everything private that `.ringprivate` lists.",
   privateBackup: "If you restore only a part, or the ring has no secret, the restored files become private instead.",
-  /** The undo of a restore from a backup need not open a single file in a private folder again. */
-  endedException: "Copies do not get it, and the undo of a restore from a backup may not bring it back.",
-  closedRing:
-    "`ring private /` also makes published folders and files private again, and a server with `--private` makes the ring private again at each start.",
-  closedByMirror:
-    "So while something private is missing from a public mirror, and for an hour after, new files and folders are stored as private.",
   privateMirror: "A private mirror makes its folder private.",
-  endedSite: "This first marks everything that is not published as private, and then removes the setting.",
 } as const;
 
 /** The exceptions about the files that a step changes. */
@@ -92,6 +76,8 @@ const aboutMirrors = {
   deletedBefore: "A file whose name is deleted in the ring, if the ring has had the same content under that name.",
   nameClash: "A file with the name of a folder stays only in the ring, and is reported as stuck",
   openDatabase: "It moves with a renamed folder; any other change from the ring is stuck until it is closed.",
+  heldBack:
+    "So the mirror holds back the new files that appear while something private is missing, or within an hour after.",
   openedFolder: "If somebody makes the folder public later, uploads stop until it is private again.",
   goneFolder:
     "If the mirrored folder itself is renamed or deleted in the ring, the mirror keeps its files, and prints how to continue.",
@@ -103,10 +89,5 @@ export const exceptions = { ...aboutReaders, ...aboutFiles, ...aboutRefusals, ..
 /** The name of an exception. */
 export type Exception = keyof typeof exceptions;
 
-/** The name of an exception about who reads a file. */
+/** The name of an exception that allows a mark. */
 export type ReaderException = keyof typeof aboutReaders;
-
-/** Whether there is an exception, and it counts in this ring. With a site folder, none about readers does. */
-export function applies(exception: Exception | undefined, { site }: RingPrivacy): exception is Exception {
-  return exception !== undefined && (site === undefined || !(exception in aboutReaders));
-}

@@ -1,9 +1,8 @@
 /** Holds the table of the model's exceptions against the manual and against the model. */
-import { assert, assertEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { readdirSync } from "node:fs";
 import { needs } from "../support/permission.ts";
-import { applies, exceptions } from "./exceptions.ts";
-import { RingPrivacy } from "./ring_privacy.ts";
+import { exceptions } from "./exceptions.ts";
 
 /** The texts of all files in and below a folder whose paths match. */
 function readAll(path: string, pattern: RegExp): string[] {
@@ -30,11 +29,4 @@ Deno.test("the manual has the sentence that allows each exception of the model",
 Deno.test("the model uses each of its exceptions", needs("read"), () => {
   const sources = readAll("./", /(?<!_test|exceptions)\.ts$/);
   assertEquals(Object.keys(exceptions).filter((name) => !sources.some((source) => source.includes(`"${name}"`))), []);
-});
-
-Deno.test("an exception about readers counts only in a ring without a site folder", () => {
-  const withSite = RingPrivacy.withSite("www/");
-  assert(!applies("copyStaysPrivate", withSite));
-  assert(applies("copyStaysPrivate", withSite.withoutSite()));
-  assert(applies("changedSince", withSite));
 });

@@ -76,7 +76,7 @@ function usesGuestRule({ door, contents, answer, preview }: Sent, model: Model):
   if (answer?.status !== 404) {
     return door === "a rewrite" && model.files.get(`${model.privacy.site ?? ""}_redirects`)?.author === "guest";
   }
-  return ![...model.files.values(), ...preview?.lines.values() ?? [], ...preview?.earlier ?? []].some((page) =>
+  return ![...model.files.values(), ...preview?.lines.values() ?? []].some((page) =>
     leafOf(page.name) === "404.html" && page.author !== "guest" && contents.includes(page.content)
   );
 }

@@ -29,7 +29,7 @@ import { type ComputerVisit, tryComputers } from "./computers.ts";
 import { historiesFolder } from "./disk.ts";
 import { isShadowed, type Sent, type Sightings, tryDoors } from "./doors.ts";
 import { foretoldKinds } from "./dry_runs.ts";
-import { applies, type Exception } from "./exceptions.ts";
+import type { Exception } from "./exceptions.ts";
 import { onFullDisks } from "./full_disk.ts";
 import { KeptContents } from "./kept_contents.ts";
 import { KeptPasswords } from "./kept_passwords.ts";
@@ -149,7 +149,8 @@ function chooseSetup(random: Random): Setup {
 function withSiteFolder(setup: Setup, random: Random): Setup {
   if (!random.chance(0.5)) return setup;
   const { isPrivate: _, ...rest } = setup;
-  return { ...rest, site: setup.mirrors === "private" ? "bbb/" : site.folder };
+  const folder = setup.mirrors === "private" ? "bbb/" : site.folder;
+  return { ...rest, site: folder, ...(random.chance(0.5) && { isSiteDefault: true }) };
 }
 
 function chooseLargeFiles(random: Random, share: number): Pick<Setup, "hasLargeFiles" | "hasBreaks"> {
@@ -250,7 +251,7 @@ class History implements AsyncDisposable {
     stored: [],
     leftovers: [],
     commands: new Map(),
-    privateFolders: new Set(),
+    marks: { closed: new Set(), opened: new Set() },
     markedFolders: new Set(),
   };
 
@@ -418,14 +419,13 @@ class History implements AsyncDisposable {
     const { writes = [], otherWrites = [], alternatives = [], route, mayClose, isByMirror = false } = plan;
     const kind = isByMirror ? "mirror" : step.do;
     const isClosed = this.#ring.takeFlaggedStart() && !model.privacy.isPrivate;
-    const closing: Intent = isClosed ? { privacy: RingPrivacy.closed, mayClose: "closedRing" } : {};
+    const closing: Intent = isClosed ? { privacy: RingPrivacy.closed } : {};
     const chosen = result.privacy && { privacy: result.privacy };
     const tried = { writes, otherWrites, alternatives, route, mayClose };
     const done: Intent = { ...result.isOk ? plan : tried, ...chosen, ...closing };
     const [rulesBefore, privacyBefore, madeBefore] = [model.rules, model.privacy, model.folders.made];
     model.apply(done, { before, after, person, kind, isOk: result.isOk });
     const intent = { ...plan, ...closing };
-    if (!applies(intent.mayClose, model.privacy)) intent.mayClose = undefined;
     // A guest who deletes the shared folder has had the right to do that.
     const acting = { ...person };
     const wrongLinks = await followLinks({
@@ -461,7 +461,7 @@ class History implements AsyncDisposable {
       command: isOneCommand ? [...commands][0] : undefined,
     });
     const hasNewRule = (done.privacy ?? done.opens ?? done.closes ?? done.purges ?? done.purgedNames) !== undefined ||
-      rulesBefore.closedByRing.symmetricDifference(model.rules.closedByRing).size > 0;
+      rulesBefore.closed.symmetricDifference(model.rules.closed).size > 0;
     if (changed.length > 0 || hasNewRule) model.lastChange = id;
     const names = this.#knownNames.filter((name) =>
       doors === "all" || plan.affectsAll || model.privacy !== privacyBefore ||
@@ -572,7 +572,7 @@ export function describe(setup: Setup): string {
   const { servers, isPrivate, hasDomain, hasLittleRoom, hasSeparatePage } = setup;
   const flags = [
     isPrivate && " --private",
-    setup.site && ` --site ${setup.site}`,
+    setup.site && (setup.isSiteDefault ? `, with the default site ${setup.site}` : ` --site ${setup.site}`),
     hasDomain && " --domain site.test=aaa/",
     setup.lacksCertificate && " --acme REFUSING",
     hasLittleRoom && ` --max-bytes ${littleRoomBytes}`,

@@ -1,6 +1,6 @@
 /**
- * The model of the promise "no write opens what has a password, unless `_headers` says so", for rings with a site
- * folder. It demands the refusal of such a write, and allows no other.
+ * The model of the promise "no write opens what has a password, unless `_headers` says so". It demands the refusal
+ * of such a write, and allows no other.
  */
 import type { Exception } from "./exceptions.ts";
 import { type Files, type Intent, type Model, PlaceRules, type Write } from "./model.ts";
@@ -10,7 +10,7 @@ import type { View } from "./view.ts";
 
 type File = { readonly content: Content; readonly isData?: boolean };
 
-/** The public folders of a ring with a site folder, at one moment. */
+/** The files that only a password keeps from visitors, or nothing, at one moment. */
 class PublicFiles {
   readonly files: ReadonlyMap<string, File>;
   /** With the private files: a `_headers` at the top of the ring counts, too. */
@@ -19,7 +19,7 @@ class PublicFiles {
   readonly #site: string;
 
   constructor(files: ReadonlyMap<string, File>, { privacy, rules }: { privacy: RingPrivacy; rules: PlaceRules }) {
-    this.files = new Map([...files].filter(([name]) => !privacy.hides(name)));
+    this.files = new Map([...files].filter(([name]) => !privacy.hides(name) && rules.markOf(name) === undefined));
     this.#all = files;
     this.#rules = new PlaceRules(files, rules);
     this.#site = privacy.site ?? "";
@@ -84,7 +84,7 @@ export class KeptPasswords {
    * The exception that lets the ring refuse a step. The undo of the last change returns to a state that it has allowed.
    */
   findObstacle({ writes = [], returnsTo }: Intent, model: Model): Exception | undefined {
-    if (model.privacy.site === undefined || returnsTo !== undefined) return undefined;
+    if (returnsTo !== undefined) return undefined;
     const mayOpen = [writes, writes.filter(({ optional }) => !optional)].some((made) => this.#mayOpen(made, model));
     return mayOpen ? "keptPassword" : undefined;
   }
@@ -125,9 +125,7 @@ export class KeptPasswords {
   /** Follows a step. Returns the files that it has opened without consent. */
   follow(model: Model, step: Played): string[] {
     const { earlier } = step;
-    const found = earlier.privacy.site !== undefined && model.privacy === earlier.privacy
-      ? [...this.#findOpened(model, step)]
-      : [];
+    const found = model.privacy === earlier.privacy ? [...this.#findOpened(model, step)] : [];
     this.#noteEnds(earlier, model.files);
     for (const file of model.files.values()) {
       const { name, content } = file;
@@ -139,7 +137,6 @@ export class KeptPasswords {
   }
 
   #noteEnds(earlier: Earlier, after: Files): void {
-    if (earlier.privacy.site === undefined) return;
     const before = new PublicFiles(earlier.files, earlier);
     for (const { name, stamp } of earlier.files.values()) {
       if (!before.files.has(name) || after.get(name)?.stamp === stamp) continue;

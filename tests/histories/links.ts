@@ -242,7 +242,7 @@ async function findUnnamed({ server, after, model }: Played, { place }: Grant): 
   if (!isFolder(place)) return [];
   const { text } = await server.get(server.owner, `_ring/shares.json?folder=${encodePath(place)}`);
   const named: readonly string[] = JSON.parse(text).place?.privateInside ?? [];
-  return [...model.rules.closedByRing].filter((folder) =>
+  return model.rules.closedFolders.filter((folder) =>
     folder !== place && isWithin(folder, place) && !named.includes(folder)
   ).filter((folder) => namesAt(after, folder).length > 0).map((folder) =>
     `the dialog for ${place} does not name ${folder}`

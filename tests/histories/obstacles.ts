@@ -3,7 +3,7 @@
  * the state before the step, never from the answer. Any other refusal is a finding: a full disk is none.
  */
 import type { Exception } from "./exceptions.ts";
-import { hasClosedSource } from "./folder_marks.ts";
+import { hasClosedSource } from "./marks.ts";
 import { keptMs } from "./kept_contents.ts";
 import type { Model, Past, Write } from "./model.ts";
 import { foldersOf, isWithin, leafOf, mountedFolder, textOf } from "./names.ts";

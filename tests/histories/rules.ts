@@ -10,20 +10,19 @@ import type { BrowserVisit } from "./browsers.ts";
 import { type ComputerVisit, wrongComputers } from "./computers.ts";
 import type { Sent, Sightings } from "./doors.ts";
 import type { DueRule } from "./due/model.ts";
-import type { Exception } from "./exceptions.ts";
 import { wrongGuestFiles } from "./guest_files.ts";
 import { keptMs } from "./kept_contents.ts";
 import type { MirrorFindings } from "./mirrors/machines.ts";
 import type { Intent, Model, Version, Write } from "./model.ts";
-import { asset, type Content, foldersOf, isWithin, leafOf, mountedFolder, parentOf } from "./names.ts";
+import { asset, type Content, isWithin, leafOf, mountedFolder, parentOf } from "./names.ts";
 import { isBeforeGrant, isReaderOf, isWriterOf, type Person } from "./people.ts";
 import { wrongPlaces, wrongThumbnails } from "./photos.ts";
 import { wrongSentences } from "./printed_readers.ts";
 import { wrongDryRuns } from "./dry_runs.ts";
 import type { Finding, Setup } from "./script.ts";
-import { wrongSiteReaders } from "./site_folder.ts";
+import { wrongMarkedReaders, wrongNesting, wrongSiteReaders } from "./path_readers.ts";
 import { wrongDeletions } from "./spared_files.ts";
-import { changedNames, differences, isInPrivateFolder, listOf, type View } from "./view.ts";
+import { changedNames, differences, listOf, type View } from "./view.ts";
 
 /** All that is known after a step. */
 export interface Evidence extends Sightings {
@@ -135,25 +134,36 @@ export const rules = {
   /** No read succeeds with wrong bytes, also in ranges of a damaged file. */
   bytes: ({ result }: Evidence) => result.wrongBytes ?? [],
 
-  /** Nothing private is read until the owner opens it by name. */
+  /** What asks for privacy is stored as private, or refused, and stays so until the owner opens it by name. */
   *privacy(evidence: Evidence) {
     const { model, after } = evidence;
     for (const file of model.files.values()) {
       const wrong = after.files.get(file.name)?.readers.difference(model.readersOf(file));
       if (wrong?.size) yield `${listOf(wrong)} reads ${file.content} at ${file.name}`;
     }
-    for (const folder of foldersOf(after.files.keys())) {
-      if (!model.rules.closed.has(folder) || isInPrivateFolder(after, folder)) continue;
-      yield `the folder ${folder} is public, although nobody has opened it`;
-    }
+    yield* model.marks.lost;
     yield* leaksTo(evidence, (person) => !isGuest(person) && person.name !== "owner");
     yield* evidence.result.opened ?? [];
   },
 
-  /** With a site folder, a file has exactly the readers of its folder, and what asks for privacy is never public. */
+  /** A ring with a site folder is private, except for its published folders. */
   site: wrongSiteReaders,
 
-  /** With a site folder, no write opens what has a password, unless `_headers` says so. */
+  /** Where the site is `/`, a file is public, except for its marks. */
+  marks: wrongMarkedReaders,
+
+  /** With a site folder, nothing is private in a published folder, or public in a private one. */
+  nesting: wrongNesting,
+
+  /** A guess may refuse a write, and never changes who reads a file. */
+  *guesses({ model, intent: { keepsData = "" }, after }: Evidence) {
+    yield* model.marks.guessed;
+    if (after.files.get(keepsData)?.readers.has("stranger")) {
+      yield `everybody reads ${keepsData}, the data of a program`;
+    }
+  },
+
+  /** No write opens what has a password, unless `_headers` says so. */
   passwords: ({ lostPasswords, result }: Evidence) => [...lostPasswords, ...result.lostPasswords ?? []],
 
   /** A dry run foretells whether its command is refused, what it opens, and which links gain files. */
@@ -262,7 +272,6 @@ export const rules = {
     const wrong = [...wrongFiles(evidence, intent.writes ?? [])];
     const { otherWrites } = intent;
     if (otherWrites === undefined || !wrongFiles(evidence, otherWrites).next().done) yield* wrong;
-    if (model.privacy.site === undefined) yield* wrongReaders(evidence);
   },
 
   /**
@@ -387,10 +396,6 @@ function allowedIn({ person, name, version, preview }: Sent, model: Model): Cont
   return [
     // A server answers many addresses with a page: the start page of a folder, or the one for missing files.
     ...shown.filter((file) => file.name === name || file.name.endsWith(".html")),
-    ...preview?.earlier.filter((file) => file.name === name || file.name.endsWith(".html")).map((file) => ({
-      ...file,
-      endedAt: Infinity,
-    })) ?? [],
     ...leafOf(name) === asset ? versions : [],
   ].filter((file) => !file.isPurged && model.mayRead(person, file)).map(({ content }) => content);
 }
@@ -414,32 +419,6 @@ function* wrongFiles(evidence: Evidence, writes: readonly Write[]): Generator<st
       if (!result.isOk && !isNamed) yield `it fails, and does not say that ${now}`;
     } else if (has !== had || (result.isOk && !optional && !isHidden)) {
       yield `it ${result.isOk ? "succeeds" : "fails"}, but ${now} instead of ${content ?? "nothing"}`;
-    }
-  }
-}
-
-/** The files that have too few readers, or too many for what the step has said. */
-function* wrongReaders({ intent, result, before, after, model }: Evidence): Generator<string> {
-  const { opens, closes }: Intent = result.isOk ? intent : {};
-  const { mayClose, returnsTo } = intent;
-  const changed = changedNames(before, after);
-  const byPassword: Exception | false = changed.some((name) => leafOf(name) === "_headers") && "changedPassword";
-  for (const file of model.files.values()) {
-    const { name } = file;
-    const [had, has] = [before.files.get(name)?.readers, after.files.get(name)?.readers];
-    if (has === undefined) continue;
-    const isOpen = has.has("stranger");
-
-    // A file may be private by itself in a folder that is opened, unless it has always been in that private folder.
-    const isOpened = name === opens || (parentOf(name) === opens && model.isInPrivateFolder(opens));
-    const isPlain = !model.guardOf(name) && !mayClose;
-    if (!isOpen && (isOpened || isPlain) && model.readersOf(file).has("stranger")) {
-      yield `only ${listOf(has)} reads ${name}, which should be public`;
-    }
-    const mayLose = byPassword || mayClose || returnsTo !== undefined ||
-      changed.includes(name) || (closes !== undefined && isWithin(name, closes));
-    if (had !== undefined && !had.isSubsetOf(has) && !mayLose) {
-      yield `${name} is read by ${listOf(has)}, and was by ${listOf(had)}`;
     }
   }
 }

@@ -12,6 +12,8 @@ export interface Setup {
   readonly isPrivate?: true;
   /** `--site`, at the first server */
   readonly site?: string;
+  /** No server has `--site`: that folder is the default of all. */
+  readonly isSiteDefault?: true;
   /** `--domain`, for one folder */
   readonly hasDomain?: true;
   /** The page has an origin of its own, as in a ring that `ring server` has started. */

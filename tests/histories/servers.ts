@@ -139,7 +139,9 @@ export class Server {
   /** The privacy of its ring. It only tells at which address people would ask. */
   get privacy(): Privacy {
     const stored = this.#ring.live.map(({ store }) => privacyOf(store.scan(privacyQuery)));
-    return stored.find(({ site }) => site !== undefined) ?? {};
+    const { defaultSite: site } = this.#options;
+    const isNew = site !== undefined && this.#ring.live.every(({ store }) => store.scan(privacyQuery).length === 0);
+    return isNew ? { isPrivate: true, published: [site], site } : stored.find(({ site }) => site !== undefined) ?? {};
   }
 
   /** Its data directory. */
@@ -488,6 +490,7 @@ export class Ring implements AsyncDisposable {
     } = {},
   ): Promise<Server> {
     const { hasDomain, hasLittleRoom, hasHidden } = this.#setup;
+    const [flag, defaultSite] = this.#setup.isSiteDefault ? [undefined, this.#setup.site] : [this.#setup.site];
     const members = isAlone ? [] : this.live;
     const reachable = members.find(({ isHidden }) => !isHidden);
     const previous = reachable ?? members[0];
@@ -501,8 +504,9 @@ export class Ring implements AsyncDisposable {
         ip,
         port: 0,
         ...(hasDomain && { domains: [site], plainPort: 0 }),
-        ...(number === 1 && this.#setup.site && { site: this.#setup.site }),
+        ...(number === 1 && flag && { site: flag }),
       },
+      ...(defaultSite && { defaultSite }),
       ...(this.#folder !== undefined && { dataDirectory: () => `${this.#folder}/data${number}` }),
       ...(this.#setup.hasSeparatePage && { separatesPage: (isNewRing) => isNewRing }),
       ...(this.#setup.hasTroubles && { keepVersionsMs: yearMs }),

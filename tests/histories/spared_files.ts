@@ -5,7 +5,7 @@
  * 2. It spares all other files in the folder of an inner deploy, in a private ring, and in a place that is private, or
  *    that a mirror, a link or a program has made.
  * 3. In the site's folder, it spares only the folders of inner deploys and of mirrors.
- * 4. It names the public files that it spares. Without a site folder, no file that it keeps becomes public.
+ * 4. It names the public files that it spares.
  *
  * The model follows who has put each file. Where the manual leaves open whether a place is such a one, a deploy may
  * delete the file or spare it.
@@ -66,9 +66,7 @@ export interface Deployed {
   readonly to: string;
   /** The files that it has unchanged. They are its own from now on. */
   readonly same: readonly string[];
-  /** The files of the ring that its local folder lacks. */
-  readonly lacks?: readonly string[];
-  /** The files among these that it must not delete. */
+  /** The files that its local folder lacks, and that it must not delete. */
   readonly spares?: readonly string[];
 }
 
@@ -91,7 +89,7 @@ export function planDeletions(
   const claimed = isInSite ? inner : [
     ...inner,
     ...model.privacy.isPrivate ? [""] : [],
-    ...model.rules.closedByRing,
+    ...model.rules.closedFolders,
     ...madeFolders(model),
   ];
   const [deleted, spares]: [Write[], string[]] = [[], []];
@@ -124,7 +122,7 @@ function madeFolders({ madeFolders, steps }: Model): readonly string[] {
  */
 function mayBeClaimed(name: string, model: Model): boolean {
   const folders = foldersOf([name]);
-  return model.guardOf(name) !== undefined || folders.some((folder) => model.folders.made.has(folder)) ||
+  return model.marks.wasClosed(name) || folders.some((folder) => model.folders.made.has(folder)) ||
     model.files.values().some((file) =>
       isWithin(file.name, folders[0] ?? name) && (mayBePersonal(file) || file.isObject)
     );
@@ -145,11 +143,8 @@ export function mayBePersonal({ putBy }: Version): boolean {
 
 /** The files that a deploy has to keep, and has deleted, opened, or not mentioned. */
 export function* wrongDeletions({ intent, result, before, after, person, model }: Evidence): Generator<string> {
-  const { spares = [], lacks = [] } = intent.deployed ?? {};
+  const { spares = [] } = intent.deployed ?? {};
   const isPublic = (name: string, { files }: View) => files.get(name)?.readers.has("stranger") === true;
-  for (const name of model.privacy.site === undefined ? lacks : []) {
-    if (isPublic(name, after) && !isPublic(name, before)) yield `the deploy has kept ${name}, and opened it`;
-  }
   for (const name of spares) {
     const [had, has] = [before.files.get(name)?.content, after.files.get(name)?.content];
     if (has !== had) yield `the deploy has deleted ${had} of ${name}`;

@@ -2,9 +2,11 @@
 import { createHash } from "node:crypto";
 import { isClosing } from "../../lib/protocol/internal_files/marker.ts";
 import { placeOf } from "../../lib/protocol/internal_files/names.ts";
+import { factsOf } from "../../lib/protocol/records/facts.ts";
 import { isFromGuest } from "../../lib/protocol/records/guest_files.ts";
 import { isInternalFile } from "../../lib/protocol/records/name.ts";
 import { originOf } from "../../lib/protocol/records/origin.ts";
+import type { FileRecord } from "../../lib/ring/file_record.ts";
 import { BodyDamagedError } from "../../lib/storage/store.ts";
 import {
   type Content,
@@ -56,8 +58,8 @@ export interface View {
   readonly commands: ReadonlyMap<string, string>;
   /** The folders that exist even without files. */
   readonly markedFolders: ReadonlySet<string>;
-  /** The folders that the server calls private. */
-  readonly privateFolders: ReadonlySet<string>;
+  /** The private files and folders, and the files with `public-read`. None in a ring with a site folder. */
+  readonly marks: { readonly closed: ReadonlySet<string>; readonly opened: ReadonlySet<string> };
 }
 
 /** The name of the bucket in the store behind the mounted folder. */
@@ -123,12 +125,19 @@ export async function look(
     markedFolders: new Set(
       listed.filter(({ deleted }) => !deleted).flatMap(({ name }) => placeOf(name) ?? []).filter(isFolder),
     ),
-    privateFolders: new Set(
-      listed.filter((record) => !hasSite && isClosing(record)).flatMap(({ name }) => placeOf(name) ?? []).filter(
-        isFolder,
-      ),
-    ),
+    marks: marksIn(hasSite ? [] : listed),
   };
+}
+
+function marksIn(records: readonly FileRecord[]): View["marks"] {
+  const [closed, opened] = [new Set<string>(), new Set<string>()];
+  for (const record of records) {
+    const [place, { acl, staysPrivate }] = [placeOf(record.name), factsOf(record)];
+    if (place === undefined) continue;
+    if (isFolder(place) ? isClosing(record) : acl === "private" || staysPrivate) closed.add(place);
+    if (!isFolder(place) && acl === "public-read") opened.add(place);
+  }
+  return { closed, opened };
 }
 
 /** Whether a store gives the right bytes of a body. Reads it in two ranges. */
@@ -178,8 +187,8 @@ export function* differences(expected: View, found: View): Generator<string> {
 }
 
 /** Whether a place is a folder that the server calls private, or is in one. */
-export function isInPrivateFolder({ privateFolders }: View, place: string): boolean {
-  return privateFolders.values().some((folder) => place.startsWith(folder));
+export function isInPrivateFolder({ marks }: Pick<View, "marks">, place: string): boolean {
+  return marks.closed.values().some((folder) => isFolder(folder) && place.startsWith(folder));
 }
 
 /** Names some visitors in a sentence. */

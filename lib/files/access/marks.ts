@@ -238,8 +238,10 @@ async function isPublishing(
 function keepsException(backend: Files, { line, here, intent, sources }: Write): boolean {
   if (intent.type !== "restore" || aclOf(line) !== "public-read" || sources.length > 0) return false;
   if (line.sha256 === here?.sha256) return aclOf(here) === "public-read";
-  const { stamp } = factOf(line, "restores") ?? {};
-  const end = stamp === undefined ? undefined : findEnd(backend, { name: line.name, stamp });
+  // The line of a backup names no version: the last one with its content decides.
+  const last = backend.past.versions(line.name).find(({ sha256 }) => sha256 === line.sha256);
+  if (last !== undefined && aclOf(last) !== "public-read") return false;
+  const end = last && findEnd(backend, last);
   // An exception that has lapsed leaves the mark that it was made over.
   const hasLapsed = factOf(line, "staysPrivate") && end !== undefined && end.stamp === here?.stamp;
   if (!backend.server.isCurrent || (isMarked(here) && !hasLapsed)) return false;

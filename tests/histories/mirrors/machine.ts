@@ -33,6 +33,8 @@ export interface MirroredRing {
   readonly wasOpened?: boolean;
   /** Whether the mirrored folder has ever lost all its files. */
   readonly wasEmptied?: boolean;
+  /** Whether the ring has ever had a mark or a password. */
+  readonly hasHadPrivate?: boolean;
 }
 
 /** How a mirror spends some time. */
@@ -294,6 +296,7 @@ export class Machine implements Host {
       return "deletedBefore";
     }
     if (former.slice(1).some((one) => this.folder.isIgnored(one))) return "ignoredBefore";
+    if (this.#ring.hasHadPrivate && !files.has(name) && this.#isHeld(name)) return "heldBack";
     // No disk can have a file and a folder with one name. S3 lets the ring have both.
     const isClash = (one: string) =>
       this.#ring.hasFolder?.(one) ||
@@ -302,6 +305,12 @@ export class Machine implements Host {
     const inTheWay = names.slice(1).find((one) => here.includes(one) && !files.has(one));
     if (inTheWay !== undefined) return this.#findWait(inTheWay);
     return names.some((one) => files.has(one) && isClash(one)) ? "nameClash" : undefined;
+  }
+
+  #isHeld(name: string): boolean {
+    const { stuck = [], stuckCount = 0 } = this.#mirror?.report ?? {};
+    return stuckCount > stuck.length ||
+      stuck.some((file) => file.name === name.normalize() && file.reason.includes("something private"));
   }
 
   /** A name, and those that it had before the renames of its folders. */

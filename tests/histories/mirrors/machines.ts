@@ -18,7 +18,7 @@ import { isInternalFile } from "../../../lib/protocol/records/name.ts";
 import { isMirrorCommand, originOf } from "../../../lib/protocol/records/origin.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { replaceMethod } from "../../server/double.ts";
-import { type Content, contentOf, isWithin } from "../names.ts";
+import { type Content, contentOf, isWithin, passwordIn } from "../names.ts";
 import type { Setup } from "../script.ts";
 import type { Ring } from "../servers.ts";
 import { changedNames, type View } from "../view.ts";
@@ -62,6 +62,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
   files: RingFiles = new Map();
   wasOpened = false;
   wasEmptied = false;
+  hasHadPrivate = false;
   /** The copies of folders, by the IDs of the steps that have made them. */
   readonly copies = new Map<number, Copy>();
   /** The losers of conflicts among the older versions, by their names in the ring. A deletion can lose, too. */
@@ -300,6 +301,8 @@ export class Machines implements MirroredRing, AsyncDisposable {
   follow(
     { before, after, views, isByMirror }: { before: View; after: View; views: Iterable<View>; isByMirror: boolean },
   ): MirrorFindings {
+    const hasPassword = after.files.values().some(({ content }) => passwordIn(content));
+    this.hasHadPrivate ||= after.marks.closed.size > 0 || hasPassword;
     if (!isByMirror) {
       const names = changedNames(before, after).filter((name) =>
         before.files.get(name)?.content !== after.files.get(name)?.content

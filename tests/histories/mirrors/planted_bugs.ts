@@ -197,8 +197,8 @@ export const mirrorBugs: readonly PlantedBug[] = [
   {
     name: "a mirror publishes new files while something private is missing",
     rule: "equal",
-    file: "lib/sync/mirror/no_site_folder/missing_private.ts",
-    find: "!isRecent",
+    file: "lib/sync/mirror/folders/missing_private.ts",
+    find: "names.length === 0 || (!isRecent && known.size === 0)",
     replace: "true",
   },
   {

@@ -66,15 +66,14 @@ export function inTurns(turns: AsyncGenerator<void>, { machines, model, setup }:
       const { content, isByMirror = true } = after.get(local) ?? {};
       // In some situations, the owner changes the ring, too.
       writes.push({ name, content, putBy: isByMirror ? "person" : "either" });
-      // A renamed file may be private.
-      model.guard(name, "closedByMirror");
     }
     // A private mirror makes its folder private, unless that has public files.
     const closes = setup.mirrors === "private" && model.privacy.site !== undefined && before.size === 0 &&
       (after.values().some(({ isByMirror }) => isByMirror) || stopped.some(({ isRunning }) => isRunning));
     return closes ? { ...done, privacy: model.privacy.after({ closes: machines.prefix }) } : done;
   };
-  return { isByMirror: true, writes, mayClose: "closedByMirror", run, continues: () => !isOver };
+  const mayClose = setup.mirrors === "private" ? "privateMirror" : undefined;
+  return { isByMirror: true, writes, mayClose, run, continues: () => !isOver };
 }
 
 /** Adds a command of a person to the transcript. */

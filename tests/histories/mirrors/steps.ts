@@ -60,12 +60,11 @@ function withoutBlocked(plan: Plan, { machines, view }: Scene & { machines: Mach
 /**
  * Lets a step bring back the loser of a conflict instead of what it plans: an older version that never was the file.
  */
-function withLosers(plan: Plan, { machines, model }: Scene & { machines: Machines }): Plan {
+function withLosers(plan: Plan, { machines }: Scene & { machines: Machines }): Plan {
   if (machines.losers.size === 0) return plan;
   const { returnsTo: _, ...inexact } = plan;
   const alternatives = [...machines.losers].flatMap(([name, losers]) =>
     Array.from(losers, (content) => ({ name, content, isRestored: true, optional: "loser" } as const))
   );
-  for (const { name } of alternatives) model.guard(name, "nameStaysPrivate");
-  return { ...inexact, alternatives, mayClose: "nameStaysPrivate" };
+  return { ...inexact, alternatives };
 }

@@ -48,7 +48,7 @@ export const open: StepKind<Access> = {
     const { model } = dice;
     const files = [...model.files.values()].filter((file) => model.readersOf(file).size === 0);
     const hidden = foldersOf(model.files.keys()).filter((folder) => model.privacy.hides(folder));
-    const places = [...model.rules.closedByRing, ...hidden, ...hidden, ...files.map(({ name }) => name)];
+    const places = [...model.rules.closedFolders, ...hidden, ...hidden, ...files.map(({ name }) => name)];
     return chooseDoor(dice, dice.pick(places));
   },
   plan(step, scene) {
@@ -96,7 +96,7 @@ export const password: StepKind<{ readonly name: string; readonly content: Conte
   weight: 8,
   choose(dice) {
     const { files, rules, privacy } = dice.model;
-    const [set] = [...files.values()].filter(({ name }) => privacy.site !== undefined && rules.hasPasswords(name));
+    const [set] = [...files.values()].filter(({ name }) => rules.hasPasswords(name));
     if (set !== undefined && dice.chance(0.4)) {
       // Opens the folder that has the password. The new password is for a folder without files.
       return { name: set.name, content: `${choosePassword(dice, "none/")}:${passwordIn(set.content)?.folder}` };

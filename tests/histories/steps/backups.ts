@@ -32,8 +32,8 @@ export const lackingBackup: StepKind<LackingBackup> = {
     events: dice.pick([[], ["restart"], ["restart", "forget", "gc"], ["forget", "gc", "restart"]] as const),
   }),
   plan({ id, bytesMax, deleted, keeps, events }, { actor, files, model, setup }) {
-    // Such a ring may refuse to delete it.
-    if (model.privacy.site !== undefined && model.rules.hasPasswords(deleted)) return undefined;
+    // The ring may refuse to delete it.
+    if (model.rules.hasPasswords(deleted)) return undefined;
     if (!files.has(deleted) || deleted.startsWith(mountedFolder) || setup.hasLittleRoom) return undefined;
     const folder = `nights${id}/`;
     const run = async (): Promise<Result> => {

@@ -1,9 +1,8 @@
 /** Steps between a local folder and the ring: deploys, previews, downloads and mirrors. */
 import { dirname } from "node:path";
 import { waitUntil } from "../clock.ts";
-import { applies } from "../exceptions.ts";
 import type { Write } from "../model.ts";
-import { type Content, folders, isWithin, leafOf, mountedFolder, parentOf, site, usualLeaves } from "../names.ts";
+import { type Content, folders, isWithin, mountedFolder, parentOf, site, usualLeaves } from "../names.ts";
 import { findObstacle } from "../obstacles.ts";
 import { planDeletions } from "../spared_files.ts";
 import { choosePassword } from "./access.ts";
@@ -29,7 +28,7 @@ function chooseDeploy(dice: Dice): Deploy {
   const isSite = dice.chance(0.6);
   const isPersonal = (name: string) =>
     dice.model.files.get(name)?.putBy === "person" ||
-    dice.model.rules.closedByRing.values().some((folder) => folder.length > to.length && isWithin(name, folder));
+    dice.model.rules.closedFolders.some((folder) => folder.length > to.length && isWithin(name, folder));
   const same = [...dice.model.files.keys()].filter((name) =>
     isInDeploy(name, to) && !(isSite && isPersonal(name)) && dice.chance(0.6)
   );
@@ -78,7 +77,7 @@ function planDeploy({ id, to, changed, same, keeps, deletesPrivate }: Deploy & {
     return ["sync", `site${id}/`, "--yes", ...to === (scene.model.privacy.site ?? "") ? [] : ["--to", to], ...flags];
   };
   const unchanged = names.filter((name) => !stored.some((write) => write.name === name));
-  const deployed = { to, same: unchanged, spares, lacks: lacking.map(({ name }) => name) };
+  const deployed = { to, same: unchanged, spares };
   return { writes: [...deleted, ...stored] satisfies Write[], deployed, prepare };
 }
 
@@ -110,11 +109,8 @@ export const preview: StepKind<Deploy> = {
         if (hash === undefined) return result;
         const writes: readonly Write[] = deploy.writes;
         const deleted = writes.filter(({ content }) => !content);
-        const hasCopies = writes.some(({ name }) => leafOf(name) === "_headers") &&
-          applies("previewCopies", model.privacy);
-        const earlier = hasCopies ? [...model.files.values()] : [];
         const same = deploy.deployed.same.flatMap((name) => model.files.get(name) ?? []);
-        model.previews.set(step.id, { hash, to: step.to, lines: model.linesOf(writes), deleted, same, earlier });
+        model.previews.set(step.id, { hash, to: step.to, lines: model.linesOf(writes), deleted, same });
         return result;
       },
     };
@@ -220,8 +216,8 @@ export const mirror: StepKind<Mirrored> = {
     const run = async () => {
       const stampsOf = () => ring.live.flatMap(({ store }) => writes.map(({ name }) => store.look(name)?.stamp));
       const stamps = stampsOf();
-      actor.say(`ring mirror ${path("")} & sleep 2`);
-      const running = actor.start(["mirror", path("")]);
+      actor.say(`ring mirror ${path("")} --to / & sleep 2`);
+      const running = actor.start(["mirror", path(""), "--to", "/"]);
       try {
         await waitUntil("the mirror is equal", () => running.output.includes("equal with the ring"));
         const said = running.output;
@@ -248,7 +244,7 @@ export const mirror: StepKind<Mirrored> = {
 export const privateMirror: StepKind<{ readonly place: string; readonly leaf: string; readonly content: Content }> = {
   weight: 3,
   choose: (dice) => ({
-    place: dice.pick([...folders, ...dice.model.rules.closedByRing]),
+    place: dice.pick([...folders, ...dice.model.rules.closedFolders]),
     leaf: dice.pick(usualLeaves),
     content: dice.content(),
   }),
@@ -269,7 +265,7 @@ export const privateMirror: StepKind<{ readonly place: string; readonly leaf: st
       // The system dates the file by the real clock, which is behind: it would look older than an earlier purge.
       const date = new Date(Date.now() + 1000);
       Deno.utimeSync(folder + leaf, date, date);
-      const words = ["mirror", folder, "--private", ...parentOf(place) ? ["--from", place] : []];
+      const words = ["mirror", folder, ...parentOf(place) ? ["--private", "--from", place] : []];
       const running = actor.start(words);
       let hasEnded = false;
       const result = actor.finish(words, running).finally(() => hasEnded = true);

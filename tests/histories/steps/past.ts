@@ -1,10 +1,8 @@
 /** Steps that bring back the past, or end it: undo, restore, backups, purge and the removal of tombstones. */
 import type { Actor, Result } from "../actor.ts";
 import { isNightly } from "../backup_reports.ts";
-import { applies, type ReaderException } from "../exceptions.ts";
-import { hasClosedSource } from "../folder_marks.ts";
 import { keptMs } from "../kept_contents.ts";
-import type { Files, Model, Past, Readers, Version, Write } from "../model.ts";
+import type { Files, Model, Version, Write } from "../model.ts";
 import { encodePath, foldersOf, isFolder, isWithin, mountedFolder } from "../names.ts";
 import { findLaterDeploy, findLostPast, findObstacle } from "../obstacles.ts";
 import { isBeforeGrant } from "../people.ts";
@@ -76,9 +74,12 @@ export const undo: StepKind<Undo> = {
     const mayBeDropped = setup.hasLittleRoom || Date.now() - time > keptMs;
     const wasAway = [...model.steps].some(([id, other]) => id < step && other.do === "leave");
     if (mayBeDropped && wasAway) return undefined;
-    const closing = findClosing(past, model);
+    // An undo ends no mark, and may not bring an exception back.
+    const { closed, opened } = viewBefore.marks;
+    const hasOtherMarks = closed.symmetricDifference(model.rules.closed).size > 0 ||
+      !opened.isSubsetOf(model.rules.opened);
     // No undo takes the site back to before its folder.
-    const isExact = isLastChange && !applies(closing, model.privacy) && past.do !== "setSite" &&
+    const isExact = isLastChange && !hasOtherMarks && past.do !== "setSite" &&
       changed.every((name) => isInRing(name) && !isFromBucket(model, name)) &&
       !setup.hasLittleRoom &&
       Date.now() - time < 86_400_000;
@@ -100,23 +101,11 @@ export const undo: StepKind<Undo> = {
       writes,
       mustSucceed: isUnchanged && !findObstacle(writes, { scene, places: changed }) &&
         !findLostPast(changed, { scene, time }) && !findLaterDeploy(step, model),
-      ...(isExact ? { returnsTo: viewBefore } : { mayClose: closing ?? "nameStaysPrivate" }),
+      ...(isExact && { returnsTo: viewBefore }),
       run: () => isAtFull ? ring.withFullServer(sendToFull) : send(actor),
     };
   },
 };
-
-/** The exception by which the undo of a step may leave something closed that was open before. */
-function findClosing({ do: kind, intent, before }: Past, model: Model): ReaderException | undefined {
-  const { writes = [], closes } = intent;
-  // An undo never takes `ring private` back, and a private mirror does the same as that. So does `.ringprivate` for a
-  // file that is in the ring already.
-  if (kind === "privateMirror" && closes !== undefined) return "nameStaysPrivate";
-  const isListed = (write: Write) => before.get(write.name)?.content === write.content && hasClosedSource(write, model);
-  if (kind === "download" && writes.some(isListed)) return "nameStaysPrivate";
-  const wasOpened = ({ name }: Write) => model.rules.opened.has(name) && model.isInPrivateFolder(name);
-  return kind === "recover" && writes.some(wasOpened) ? "endedException" : undefined;
-}
 
 /** A place, as it was before an earlier step. */
 interface Earlier {
@@ -153,7 +142,6 @@ export const restore: StepKind<Earlier & { readonly via: "cli" | "page" }> = {
       // The command takes a place that did not exist for a typing error.
       mustSucceed: writes.some(({ content }) => content !== undefined) &&
         !findObstacle(writes, { scene, places: [place] }) && !findLostPast(names, { scene, time: past.time }),
-      mayClose: "nameStaysPrivate",
       run: () =>
         via === "cli"
           ? actor.ring("restore", place || "/", "--at", time)
@@ -267,13 +255,11 @@ export const backup: StepKind = {
     async run() {
       const result = await actor.ring("backup", `backup${id}/`, ...isNightly(id) ? ["--nightly"] : []);
       const lines = [...model.files.values()].filter(({ name }) => isInRing(name)).map(({ name, content, ...file }) => {
-        const readers = model.keptReadersOf({ name, content, ...file });
         const putBy = isDeploy(file.putBy) ? file.putBy : undefined;
         return [name, {
           name,
           content,
           stamp: "",
-          readers,
           author: file.author,
           putBy,
           isObject: file.isObject === true,
@@ -300,26 +286,23 @@ export const recover: StepKind<Earlier> = {
     const before = model.backupPrivacies.get(step) ?? RingPrivacy.public;
     // A whole backup makes a public ring as private as it was. A private ring stays as it is, unless it has no other
     // files, and the backup has a site folder.
-    const getsSite = before.site !== undefined && model.privacy.site === undefined &&
-      files.keys().every((name) => lines.has(name)) &&
-      !setup.hasMount;
-    const privacy = place !== ""
-      ? model.privacy
-      : getsSite
-      ? before
+    const getsSite = before.site !== undefined && !setup.hasMount &&
+      files.keys().every((name) => model.privacy.site === undefined && lines.has(name));
+    const privacy = place !== "" ? model.privacy : getsSite
+      ? RingPrivacy.withSite(before.site, [
+        ...new Set([...model.privacy.site ? model.privacy.published : [], ...before.published]),
+      ])
       : model.privacy.isPrivate
       ? model.privacy
       : before.withoutSite();
     // A `_headers` above the place comes back with it, if the ring has none.
     const above = ["", ...foldersOf([place])].map((folder) => `${folder}_headers`);
     const writes = [...lines.values()].flatMap(({ name, ...line }): Write[] => {
-      const isClosed = before.hides(name) && !privacy.hides(name);
-      if (isClosed) model.guard(name, "privateBackup");
-      const readers: Readers = isClosed ? new Set() : line.readers;
+      const isPrivate = before.hides(name) && !privacy.hides(name);
       // A backup remembers which deploy has put a file.
       const write: Write = {
         name,
-        ...copyOf({ name, ...line, readers }),
+        ...copyOf({ name, ...line, isPrivate }),
         ...(isDeploy(line.putBy) && { putBy: "either" }),
       };
       if (isWithin(name, place)) return [write];
@@ -338,7 +321,7 @@ export const recover: StepKind<Earlier> = {
   },
 };
 
-/** Makes a backup, and restores it in a new ring with the same flags, but without `--private`. */
+/** Makes a backup, and restores it in a new ring with the same flags, but without `--private` and `--site`. */
 export const rebuild: StepKind = {
   weight: 2,
   choose: () => ({}),
@@ -347,7 +330,8 @@ export const rebuild: StepKind = {
     const run = async () => {
       const saved = await actor.ring("backup", `backup${id}/`);
       if (!saved.isOk) return saved;
-      const { isPrivate: _, site: __, hasWebhook: ___, ...flags } = setup;
+      const { isPrivate: _, site, hasWebhook: __, ...rest } = setup;
+      const flags = { ...rest, ...(site !== undefined && setup.isSiteDefault && { site }) };
       await using ring = await Ring.start({ ...flags, servers: 1 }, `${Deno.cwd()}/ring${id}`);
       const server = ring.at(0);
       actor.say("# in a new ring:");

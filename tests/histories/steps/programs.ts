@@ -11,11 +11,11 @@ interface FirstFile {
   readonly content: Content;
 }
 
-/** How each program begins, the name of its file, and what becomes private. */
+/** How each program begins, the name of its file, and whether that must never be public. */
 const programs = {
   webdav: {
     leaf: "x.txt",
-    closes: undefined,
+    isSecret: false,
     async begin(actor: Actor, { place, name, content }: FirstFile): Promise<Result> {
       const made = await actor.http({ method: "MKCOL", path: place });
       return made.isOk ? actor.http({ method: "PUT", path: name, body: textOf(content) }) : made;
@@ -23,7 +23,7 @@ const programs = {
   },
   restic: {
     leaf: "config",
-    closes: "place",
+    isSecret: true,
     async begin(actor: Actor, { place, name, content }: FirstFile): Promise<Result> {
       // The requests of `restic init` 0.14 that create the repository and its configuration.
       const fields = { "user-agent": "Go-http-client/1.1", "content-type": "binary/octet-stream" };
@@ -35,7 +35,7 @@ const programs = {
   },
   terraform: {
     leaf: "state",
-    closes: "name",
+    isSecret: true,
     begin: (actor: Actor, { name, content }: FirstFile): Promise<Result> =>
       actor.http({
         method: "POST",
@@ -59,15 +59,15 @@ export const program: StepKind<
   plan({ id, via, place, content }, { actor, files, model, setup }) {
     const isUsed = files.keys().some((name) => isWithin(`${name}/`, place));
     if (isUsed || place === mountedFolder || setup.hasLittleRoom) return undefined;
-    const { leaf, closes, begin } = programs[via];
+    const { leaf, isSecret, begin } = programs[via];
     const file = { place, name: place + leaf, content };
     return {
       writes: [{ name: file.name, content }],
-      ...(closes && { closes: file[closes] }),
+      ...(isSecret && { keepsData: file.name }),
       ...(via === "restic" && { joins: "oneCommand" }),
       async run() {
         const result = await begin(actor, file);
-        if (result.isOk) model.madeFolders.set(id, closes === "name" ? file.name : place);
+        if (result.isOk && via === "webdav") model.madeFolders.set(id, place);
         return result;
       },
     };

@@ -1,7 +1,6 @@
 /** Two writers at once: an upload races with another step. The result has to be that of one of the two orders. */
 import type { Write } from "../model.ts";
 import { type Content, encodePath, isFolder, mountedFolder, textOf } from "../names.ts";
-import { everybody } from "../people.ts";
 import { close } from "./access.ts";
 import { copy, move, put, remove } from "./files.ts";
 import type { StepKind } from "./step.ts";
@@ -32,8 +31,7 @@ export const race: StepKind<Race> = {
     const { actor, files, ring, setup } = scene;
     const kind = rivals.get(rival.do);
     const upload: Write = { name, content };
-    const { readers = everybody } = files.get(name) ?? {};
-    const uploaded = { name, content, stamp: "", readers, author: "either" } as const;
+    const uploaded = { name, content, stamp: "", author: "either" } as const;
     const withUpload = new Map(files).set(name, uploaded);
     const first = kind?.plan({ ...rival, id }, scene);
     const second = kind?.plan({ ...rival, id }, { ...scene, files: withUpload });

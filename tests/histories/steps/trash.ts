@@ -78,7 +78,6 @@ export const undelete: StepKind<InTrash> = {
     return {
       writes,
       mustSucceed: !findObstacle(writes, { scene, places: [place] }),
-      mayClose: "nameStaysPrivate",
       run: () =>
         via === "cli"
           ? actor.ring("restore", place || "/", "--deleted")
@@ -139,7 +138,6 @@ export const restoreMoved: StepKind<{ readonly name: string; readonly step: numb
       writes,
       mustSucceed: !mayBeTooOld && !findObstacle(writes, { scene }) &&
         !findLostPast([name], { scene, time: past.time }),
-      mayClose: "copyStaysPrivate",
       run: () => actor.ring("restore", name, "--at", new Date(past.time).toISOString()),
     };
   },

@@ -14,9 +14,7 @@ export const wholeRing: StepKind<{ readonly access: "private" | "public"; readon
     // A ring with a site folder refuses both.
     ...model.privacy.site !== undefined ? access === "private" ? { closes: model.privacy.site } : { opens: "" } : {
       mustSucceed: !setup.hasLittleRoom,
-      ...access === "private"
-        ? { privacy: RingPrivacy.closed, mayClose: "closedRing" }
-        : { privacy: RingPrivacy.public },
+      privacy: access === "private" ? RingPrivacy.closed : RingPrivacy.public,
     },
     run: () =>
       via === "cli"

@@ -1,22 +1,38 @@
 /**
- * The rule for rings with a site folder. It knows only folders and passwords, and has no exception: a file has the
- * readers of its folder. `rules.ts` holds every door against the same readers.
+ * The rules that a file has exactly the readers of its path. They have no exception. `rules.ts` holds every door against
+ * the same readers.
  */
 import type { Visitor } from "./people.ts";
 import type { Evidence } from "./rules.ts";
 import { changedNames, listOf } from "./view.ts";
 
-/** The files with other readers than their folders, and the requests for privacy that were stored as public. */
+/** The files with other readers than their top folders, and the addresses that `ring site` has changed. */
 export function* wrongSiteReaders(evidence: Evidence): Generator<string> {
-  const { model, before, after, intent, result } = evidence;
-  const { privacy } = model;
+  const { model, intent, result } = evidence;
   if (result.isOk && (intent.setsSite || intent.endsSite)) yield* changedAddresses(evidence);
-  if (privacy.site === undefined) return;
+  if (model.privacy.site !== undefined) yield* wrongReaders(evidence);
+}
+
+/** The files with other readers than their marks allow, and the requests to publish that have had no effect. */
+export function* wrongMarkedReaders(evidence: Evidence): Generator<string> {
+  const { model, model: { privacy, rules }, intent: { opens }, result } = evidence;
+  if (privacy.site !== undefined) return;
+  yield* wrongReaders(evidence);
+  if (!result.isOk || opens === undefined) return;
+  const isClosed = model.files.has(opens) ? rules.markOf(opens) !== undefined : rules.closed.has(opens);
+  if (isClosed) yield `it succeeds, but ${opens} is private`;
+}
+
+function* wrongReaders({ model, after }: Evidence): Generator<string> {
   for (const file of model.files.values()) {
     const [due, seen] = [model.readersOf(file), after.files.get(file.name)?.readers];
     if (seen?.symmetricDifference(due).size) yield `${listOf(seen)} reads ${file.name}, instead of ${listOf(due)}`;
   }
-  if (!result.isOk) return;
+}
+
+/** The requests for other readers than a top folder has, which a ring with a site folder has to refuse. */
+export function* wrongNesting({ model: { privacy }, before, after, intent, result }: Evidence): Generator<string> {
+  if (privacy.site === undefined || !result.isOk) return;
   const { closes, opens, writes = [] } = intent;
   if (closes !== undefined && !privacy.hides(closes)) yield `it succeeds, but ${closes} is public`;
   if (opens !== undefined && privacy.hides(opens)) yield `it succeeds, but ${opens} is private`;
