@@ -57,7 +57,7 @@ export interface Replies {
   "relink": { name: string };
   /** The restore of one version. Its dry run, and that of a folder, answer as an undo does. */
   "restore": { name: string } & Maybe<{ copies: number; otherPasswords: number }>;
-  "share": Replies["link"] & Maybe<{ label: string } & SharedPlace>;
+  "share": Replies["link"] & Maybe<{ label: string; hidesPlaces: true } & SharedPlace>;
   "shares.json": Sharing;
   "status.json": OwnStatus;
   "taken.json": DatePage;

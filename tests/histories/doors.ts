@@ -11,7 +11,7 @@ import { stampMillis } from "../../lib/ring/stamp.ts";
 import { cookiesIn, type HttpAnswer } from "./http_connection.ts";
 import type { Model, Preview, Version } from "./model.ts";
 import { type Content, contentsIn, encodePath, isWithin, mountedFolder, parentOf, site } from "./names.ts";
-import { isWriterOf, type Person, visitors } from "./people.ts";
+import { getsNoPlaces, isWriterOf, type Person, visitors } from "./people.ts";
 import { pictureDoor } from "./photos.ts";
 import type { Setup } from "./script.ts";
 import { resticFields, type Server } from "./servers.ts";
@@ -136,13 +136,12 @@ const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
   },
   {
     name: "an archive without places",
-    ask: ({ server, person }, name) =>
-      person.grant?.hidesPlaces && server.get(person, `_ring/zip?name=${encodePath(name)}`),
+    ask: ({ server, person }, name) => getsNoPlaces(person) && server.get(person, `_ring/zip?name=${encodePath(name)}`),
   },
   {
     name: "S3 with the cookie of a link",
     ask: ({ server, person }, name) =>
-      person.grant?.hidesPlaces && server.get(person, encodePath(name), { "x-amz-date": "0" }),
+      getsNoPlaces(person) && server.get(person, encodePath(name), { "x-amz-date": "0" }),
   },
   {
     name: pictureDoor,

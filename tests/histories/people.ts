@@ -12,8 +12,10 @@ export interface Grant {
   readonly place: string;
   /** An `album` is for looking and adding. */
   readonly kind: "read" | "write" | "add" | "album";
-  /** Whether a link leaves out where photos were taken. */
+  /** Whether a link refuses the files from which it cannot remove where they were taken. */
   readonly hidesPlaces?: true | undefined;
+  /** Whether a link sends the originals. */
+  readonly keepsPlaces?: true | undefined;
   /** The size up to which a link may fill its folder. */
   readonly bytes?: number | undefined;
 }
@@ -73,6 +75,11 @@ export function isReaderOf({ grant, link }: Person, name: string): boolean {
   if (grant === undefined || grant.kind === "add" || !isWithin(name, grant.place)) return false;
   const isHidden = name.slice(grant.place.length).split("/").some((part) => part.startsWith(".") || part === "@eaDir");
   return !isHidden || link === undefined || grant.kind === "write";
+}
+
+/** Whether a person has a link that leaves out where photos were taken. */
+export function getsNoPlaces({ grant, link }: Person): boolean {
+  return link !== undefined && (grant?.kind === "read" || grant?.kind === "album") && !grant.keepsPlaces;
 }
 
 /** Whether the grant of a person allows to change a file, and to read its older versions. A link changes no rules. */

@@ -63,8 +63,15 @@ export const photoBugs: readonly PlantedBug[] = [
     name: "an archive has the places that its link leaves out",
     rule: "places",
     file: "lib/files/photos/archives.ts",
-    find: "hidesGps ? await removeGps(body) : body",
+    find: "hidesGps ? await removeGps(body, hidesGps) : body",
     replace: "body",
+  },
+  {
+    name: "a new link sends places",
+    rule: "places",
+    file: "lib/protocol/internal_files/access_key.ts",
+    find: 'onlyLooks && choice !== "keep" ?',
+    replace: "!onlyLooks && false ?",
   },
   {
     name: "S3 sends the places that a link leaves out",

@@ -1,5 +1,6 @@
 /** The model of looking at photos: the rules about thumbnails, and about links that leave out places. */
 import { placeMark } from "./names.ts";
+import { getsNoPlaces } from "./people.ts";
 import type { Evidence } from "./rules.ts";
 
 /** The name of the door for thumbnails. A player's "picture" is the start of its file (`shortcuts.ts`). */
@@ -23,7 +24,7 @@ export function* wrongThumbnails({ sent, model, views }: Evidence): Generator<st
 export function* wrongPlaces({ sent, model }: Evidence): Generator<string> {
   for (const { person, door, name, answer } of sent) {
     const isSent = answer?.text.includes(placeMark) && door !== pictureDoor;
-    if (!isSent || !person.grant?.hidesPlaces) continue;
+    if (!isSent || !getsNoPlaces(person)) continue;
     // A browser that leaves out its cookie gets public files as they are.
     const file = model.files.get(name);
     if (file && !model.readersOf(file).has("stranger")) {

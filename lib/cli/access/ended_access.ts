@@ -1,7 +1,13 @@
 /** Lists and removes what has ended with the former secret: keys, links, logins, computers and their invitations. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { type AccessKey, keyNameError, linkDaysMax, placeOfLink } from "../../protocol/internal_files/access_key.ts";
+import {
+  type AccessKey,
+  keyNameError,
+  linkDaysMax,
+  placeOfLink,
+  placesOfLink,
+} from "../../protocol/internal_files/access_key.ts";
 import { type Computer, decodeComputer, encodeComputer, isActive } from "../../protocol/internal_files/computer.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { printable, quoteText } from "../../protocol/records/name.ts";
@@ -83,7 +89,7 @@ async function listKeyLines(client: RingClient): Promise<readonly string[]> {
 
 /** The command that makes a key again; or a comment, if only the page can make it. */
 function lineOf(key: AccessKey): string {
-  const { name, write, read, add = [], files = [], bytes, until = Infinity, isLink, hidesPlaces } = key;
+  const { name, write, read, add = [], files = [], bytes, until = Infinity, isLink, hidesPlaces, sendsOthers } = key;
   if (files.length > 0) return `# ${name}: share the file ${quoteText(placeOfLink(key))} again in the web UI`;
   const flags = (flag: string, folders: readonly string[]) =>
     folders.map((one) => `--${flag} ${shellWord(one || "/")}`);
@@ -94,7 +100,8 @@ function lineOf(key: AccessKey): string {
     ...flags("read", read),
     ...flags("add-to", add),
     ...until < Infinity ? [`--days ${Math.min(linkDaysMax, Math.ceil((until - Date.now()) / 86_400_000))}`] : [],
-    ...hidesPlaces ? ["--hide-places"] : [],
+    ...hidesPlaces && !sendsOthers ? ["--hide-places"] : [],
+    ...isLink && !hidesPlaces && placesOfLink(key, undefined).hidesPlaces ? ["--keep-places"] : [],
     ...bytes === undefined ? [] : [`# only the web UI can give it its limit of ${sizeText(bytes)}`],
   ].join(" ");
 }

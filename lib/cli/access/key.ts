@@ -57,7 +57,12 @@ const folderFlags: readonly Flag[] = [
     help: "with --link: guests may upload to this folder; with --read, they see it",
   },
   { name: "days", value: "N", help: "with --link: the link expires after this many days" },
-  { name: "hide-places", help: "with --link: strip GPS locations from photos and videos" },
+  { name: "keep-places", help: "with --link: send the originals, with their GPS locations" },
+  {
+    name: "hide-places",
+    help: "with --link: refuse files whose GPS location cannot be stripped",
+    excludes: ["keep-places"],
+  },
 ];
 
 /** The reason in the list why a link does not work. */
@@ -144,7 +149,7 @@ function keyIn(given: GivenFlags): Omit<AccessKey, "nonce"> {
   const write = readRingFolders(given.value("write"));
   const read = readRingFolders(given.value("read"));
   if (given.has("link")) return linkIn(given, { name, write, read });
-  const forLinks = ["add-to", "days", "hide-places"].find((flag) => given.has(flag));
+  const forLinks = ["add-to", "days", "keep-places", "hide-places"].find((flag) => given.has(flag));
   if (forLinks !== undefined) throw new UsageError(`--${forLinks} is only for share links: add --link`, "ring key");
   if (write.length + read.length === 0) {
     throw new UsageError(

@@ -11,6 +11,7 @@ import {
   linkDaysMax,
   passwordOf,
   placeOfLink,
+  placesOfLink,
 } from "../../protocol/internal_files/access_key.ts";
 import {
   decodeLinkNote,
@@ -45,6 +46,9 @@ import { warnIfPlain } from "./plain_http.ts";
 
 type NewKey = Omit<AccessKey, "nonce">;
 
+const placesText = "This link removes GPS locations from photos and videos in common formats, and sends all other " +
+  "files unchanged, such as raw photos. To send the originals, make a link with --keep-places";
+
 /** Reads the rights of a new link from the flags. `key` has its name, and the folders of `--read` and `--write`. */
 export function linkIn(given: GivenFlags, key: NewKey): NewKey {
   const fail = (text: string) => new UsageError(text, "ring key");
@@ -54,8 +58,9 @@ export function linkIn(given: GivenFlags, key: NewKey): NewKey {
     throw fail("A link needs exactly one folder: name it with --read, --add-to or --write");
   }
   if (isInternalFile(folder)) throw fail("This folder is reserved for the ring's internal files: choose another one");
-  const [isWriter, hidesPlaces] = [key.write.length > 0, given.has("hide-places")];
-  if (isWriter && hidesPlaces) throw fail("--hide-places cannot be given with --write: use --read or --add-to");
+  const isWriter = key.write.length > 0;
+  const places = given.has("hide-places") ? "hide" : given.has("keep-places") ? "keep" : undefined;
+  if (isWriter && places === "hide") throw fail("--hide-places cannot be given with --write: use --read or --add-to");
   const days = given.has("days") ? Number(given.value("days")?.text) : undefined;
   if (days !== undefined && !(Number.isInteger(days) && days > 0 && days <= linkDaysMax)) {
     throw fail(`--days must be a whole number from 1 to ${linkDaysMax}`);
@@ -67,7 +72,7 @@ export function linkIn(given: GivenFlags, key: NewKey): NewKey {
     read: !isWriter && key.read.length > 0 ? [folder] : [],
     ...(!isWriter && add.length > 0 && { add }),
     ...(days !== undefined && { until: Date.now() + days * 86_400_000 }),
-    ...(hidesPlaces && { hidesPlaces }),
+    ...placesOfLink(key, places),
   };
 }
 
@@ -131,6 +136,7 @@ export async function addLink(
   const url = `${new URL(linkReferenceOf({ name, secret: new Secret(password) }), web)}`;
   // Only the address, for scripts.
   context.printAnswer(url);
+  if (link.sendsOthers) context.remark(placesText);
   if ((await findPublic(client, [folder])).length > 0) {
     context.warn(describePublic(folder, { ...status, kind: "link" }));
   }

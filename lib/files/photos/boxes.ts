@@ -88,6 +88,30 @@ export async function* partsOfBoxes(file: Window): AsyncGenerator<Part> {
   yield { start: end, end: file.size };
 }
 
+/**
+ * The metadata in the header of a video, where phones and cameras note their position. For a video with an unknown
+ * layout, whose tracks have to stay as they are.
+ */
+export async function* partsOfVideoHeader(file: Window): AsyncGenerator<Part> {
+  const tree = new Tree(file);
+  async function* partsIn(range: BodyRange, [inner, ...deeper]: readonly string[]): AsyncGenerator<Part> {
+    for await (const box of tree.boxesIn(range)) {
+      // At the top, `meta` lists the items of a photo.
+      const isMetadata = inner === "moov"
+        ? ![...neededAtTop, ...containers, "meta"].includes(box.type)
+        : metadataBoxes.includes(box.type);
+      if (isMetadata) yield* freed(box);
+      else if (box.type === inner) yield* partsIn(box, deeper);
+    }
+  }
+  try {
+    yield* partsIn({ start: 0, end: file.size }, ["moov", "trak"]);
+  } catch (error) {
+    // The rest of a damaged file stays as it is.
+    if (!(error instanceof UnknownLayout || error instanceof RangeError)) throw error;
+  }
+}
+
 /** Reads the boxes of one file, up to a limit. */
 class Tree {
   #stepsLeft = stepsMax;

@@ -2,12 +2,14 @@
  * GPS: sends a photo or a video without the GPS position where it was taken, for links that leave it out.
  *
  * The metadata are overwritten while the file is read. So the file keeps its size and its pixels, and lists and ranges
- * stay right. All other files are refused: a document, an archive or the subtitles of a drone may have a position, too.
+ * stay right. Other files may have a position, too: a document, an archive or the subtitles of a drone. The link says
+ * whether they are sent or refused.
  */
+import type { GpsRemoval } from "../access/key.ts";
 import type { Problem } from "../problem.ts";
 import { withoutGps } from "../../protocol/exif.ts";
 import type { BodyRange, BodyReader, ChunkOptions } from "../../storage/store.ts";
-import { partsOfBoxes, UnknownLayout } from "./boxes.ts";
+import { partsOfBoxes, partsOfVideoHeader, UnknownLayout } from "./boxes.ts";
 import { type Format, formatOf, lettersOf, readRange, signatureBytes, Window } from "./format.ts";
 import { type Part, partsOfJpeg, partsOfPng, partsOfWebp } from "./metadata.ts";
 
@@ -28,19 +30,23 @@ export const partFinders: Partial<Record<Format, (file: Window) => AsyncIterable
   film: partsOfBoxes,
 };
 
+/** The start of music and audiobooks in MP4 files. Their metadata are titles, covers and chapters. */
+const audioStart = /^.{4}ftypM4[ABP] /s;
+
 /** The most bytes of Exif in a file that are kept. Further Exif is replaced by zeros. */
 const keptBytesMax = 2 * 1024 * 1024;
 
 /**
  * Returns a reader that leaves out the place, and closes `body` when it is closed. Returns `body` itself if the file
- * cannot have a place, and `undefined` if it has to be refused.
+ * is sent unchanged, and `undefined` if it has to be refused.
  */
-export async function removeGps(body: BodyReader): Promise<BodyReader | undefined> {
+export async function removeGps(body: BodyReader, removal: GpsRemoval): Promise<BodyReader | undefined> {
   if (body.size === 0) return body;
-  const format = formatOf(await readRange(body, { start: 0, end: signatureBytes }));
-  if (format === undefined) return undefined;
+  const start = await readRange(body, { start: 0, end: signatureBytes });
+  const format = formatOf(start);
+  const findParts = format && partFinders[format];
+  if (removal === "wherePossible" && (findParts === undefined || audioStart.test(lettersOf(start)))) return body;
   if (format === "gif") return await isPlainGif(new Window(body)) ? body : undefined;
-  const findParts = partFinders[format];
   if (findParts === undefined) return undefined;
   const find = () => findReplaced(new Window(body), findParts);
   // The other formats are never refused, and have to be read to their end: that waits until the content is needed.
@@ -49,8 +55,9 @@ export async function removeGps(body: BodyReader): Promise<BodyReader | undefine
     const parts = await find();
     return new PatchedBody(body, () => Promise.resolve(parts));
   } catch (error) {
-    if (error instanceof UnknownLayout) return undefined;
-    throw error;
+    if (!(error instanceof UnknownLayout)) throw error;
+    if (removal === "orRefuse") return undefined;
+    return new PatchedBody(body, () => findReplaced(new Window(body), partsOfVideoHeader));
   }
 }
 

@@ -256,13 +256,13 @@ function shareForm(
     closes,
     element("span", {}, "Make it private when the link is made", effect),
   );
-  const hides = element("input", { type: "checkbox" });
+  const keeps = element("input", { type: "checkbox" });
   const places = element("small", { class: "soft" });
   const placing = element(
     "label",
     { class: "notify" },
-    hides,
-    element("span", {}, "Remove GPS locations", places),
+    keeps,
+    element("span", {}, "Send the originals, with GPS locations", places),
   );
   const covers = element("input", { type: "checkbox" });
   const covering = element(
@@ -304,10 +304,11 @@ function shareForm(
     setText(effect, closes.checked ? closingEffects[site ?? "none"] : hasPassword ? passwordText : publicEffect);
     effect.className = closes.checked && site !== "whole" ? "soft" : "bad";
     placing.hidden = covering.hidden = kind.value === "add";
-    hides.disabled = kind.value === "write";
-    if (hides.disabled) hides.checked = false;
+    // The box shows the only choice for a writer, and is cleared again for the other kinds.
+    const isWriter = kind.value === "write";
+    if (keeps.disabled !== isWriter) keeps.checked = keeps.disabled = isWriter;
     const isOpen = !isPrivate && !closes.checked;
-    setText(places, describeGps({ isHidden: hides.checked, isOpen, canHide: !hides.disabled }));
+    setText(places, describeGps({ isHidden: !keeps.checked, isOpen, canHide: !isWriter }));
     inside.hidden = privateInside.length === 0 || kind.value === "add";
     setText(inside, describeInside(privateInside));
   };
@@ -324,7 +325,7 @@ function shareForm(
       ...(days.value !== "" && { days: days.value }),
       ...(!bytes.hidden && bytes.value !== "" && { bytes: bytes.value }),
       ...(closes.checked && { private: "" }),
-      ...(hides.checked && !placing.hidden && { "hide-places": "" }),
+      ...(keeps.checked && { "keep-places": "" }),
       ...(covers.checked && !covering.hidden && { cover: "" }),
     });
     whileBusy(submit, made);
@@ -335,7 +336,9 @@ function shareForm(
 /** @param choices `isOpen` if the files stay public */
 function describeGps({ isHidden, isOpen, canHide }: { isHidden: boolean; isOpen: boolean; canHide: boolean }) {
   if (isHidden && isOpen) return "The files stay public: without the link, they keep their GPS locations.";
-  if (isHidden) return "Raw photos, documents and other files are then not sent. Your files stay as they are.";
+  if (isHidden) {
+    return "Otherwise the link removes them from photos and videos, but not from raw photos and other files.";
+  }
   const fact = "Photos and videos from a phone show exactly where they were taken.";
   return canHide ? fact : `${fact} People who can change files always get it.`;
 }
@@ -370,7 +373,7 @@ function describeRights(share: Share, { place, hasEnded }: { place: string; hasE
       `${verb} ${name === place ? "it" : name.slice(name.startsWith(place) ? place.length : 0) || "all files"}`
     ),
     ...(bytes === undefined ? [] : [`up to ${formatSize(bytes)}`]),
-    ...(share.hidesPlaces ? ["without GPS locations"] : []),
+    ...(share.hidesPlaces ? [`${share.sendsOthers ? "photos " : ""}without GPS locations`] : []),
     ...(until === undefined ? [] : [`until ${formatMoment(until)}`]),
   ].join(", ");
 }

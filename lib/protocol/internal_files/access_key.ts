@@ -48,10 +48,25 @@ export interface AccessKey {
   readonly from?: string;
   /** Whether photos and videos are sent without the GPS position where they were taken (`lib/files/photos/gps.ts`). */
   readonly hidesPlaces?: true;
+  /** With `hidesPlaces`: whether files are sent, too, whose position cannot be removed. Otherwise they are refused. */
+  readonly sendsOthers?: true;
   /** For a link: whether messengers get a photo for their preview (`lib/web/auth/link_page.ts`). */
   readonly cover?: true;
   /** Random digits, from which the password is derived. */
   readonly nonce: string;
+}
+
+/** The user's choice about GPS positions in a new link: `--hide-places`, `--keep-places`, or neither. */
+export type PlacesChoice = "hide" | "keep" | undefined;
+
+/** The fields about GPS positions for a new link. A guest who edits a photo would store it without its position. */
+export function placesOfLink(
+  { read = [], write = [], files = [] }: Partial<Pick<AccessKey, "read" | "write" | "files">>,
+  choice: PlacesChoice,
+): Pick<AccessKey, "hidesPlaces" | "sendsOthers"> {
+  if (choice === "hide") return { hidesPlaces: true };
+  const onlyLooks = write.length === 0 && read.length + files.length > 0;
+  return onlyLooks && choice !== "keep" ? { hidesPlaces: true, sendsOthers: true } : {};
 }
 
 /** The longest time for which a link is made or extended, in days. */
@@ -121,11 +136,15 @@ export function keyFileOf(name: string): string {
   return internalNames.keys + name;
 }
 
-/** The content of the file. Older servers may ignore `isLink`, `met`, `pastFrom`, `label`, `from` and `cover`. */
+/**
+ * The content of the file. Older servers may ignore `isLink`, `met`, `pastFrom`, `label`, `from`, `cover` and
+ * `sendsOthers`.
+ */
 export function encodeKey(key: Omit<AccessKey, "name">): string {
   const { write, read, nonce, add, until, bytes, files, isLink = false, met, pastFrom, label, from, cover } = key;
   const fields = { write, read, nonce, add, until, bytes, files, isLink, met, pastFrom, label, from, cover };
-  return `${JSON.stringify({ version: versionOf(key), ...fields, hidesPlaces: key.hidesPlaces })}\n`;
+  const { hidesPlaces, sendsOthers } = key;
+  return `${JSON.stringify({ version: versionOf(key), ...fields, hidesPlaces, sendsOthers })}\n`;
 }
 
 /** The lowest version that knows all rights and limits of a key. Servers refuse keys of later releases. */
@@ -188,6 +207,7 @@ export function decodeKey(
       ...(typeof bytes === "number" && { bytes }),
       ...(files !== undefined && { files }),
       ...(fields.hidesPlaces === true && { hidesPlaces: true }),
+      ...(fields.sendsOthers === true && { sendsOthers: true }),
     }
     : undefined;
 }

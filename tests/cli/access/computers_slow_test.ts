@@ -342,6 +342,8 @@ testWithoutSite(
     const lines = [
       "key add ci --write www/ --read /",
       "key add oma --link --read a/ --add-to a/ --days 30 --hide-places",
+      "key add opa --link --read a/ --keep-places",
+      "key add uncle --link --read a/",
     ];
     for (const line of lines) await ada.type(line);
     const [folder, credentials] = ["films/", { accessKey: "a", secretKey: "b" }];

@@ -134,14 +134,17 @@ Deno.test({
 
     await step("Download all has the files that an album does not show, unless the link hides positions", async () => {
       await put("shared/", [...live, "a.srt", "a.json", ".hidden.jpg"]);
-      for (const [query, text] of [["", "Downloading 6 files"], ["&hide-places", "Left out: 4 files"]] as const) {
+      for (
+        const [query, text] of [["&keep-places", "Downloading 6 files"], ["&hide-places", "Left out: 4 files"]] as const
+      ) {
         await using guest = await album.open(browser, await album.linkOf(`share?folder=shared/&kind=read${query}`));
         await guest.waitForCount(".tiles td.name a", 1);
         const download = guest.page.waitForEvent("download");
         await guest.page.click("#download-all");
         await guest.waitForText("#toast-text", text);
         const zip = await Deno.readTextFile(await (await download).path());
-        assertEquals(["a.srt", "SECRET", ".hidden"].map((part) => zip.includes(part)), [!query, !query, false]);
+        const keeps = query === "&keep-places";
+        assertEquals(["a.srt", "SECRET", ".hidden"].map((part) => zip.includes(part)), [keeps, keeps, false]);
       }
     });
   },

@@ -31,7 +31,7 @@ const gifStart = "GIF89a\x01\0\x01\0\x80\0\0rgbRGB!\xf9\x04\0\0\0\0\0,\0\0\0\0\x
 
 /** The file as a guest gets it; `undefined` if it is refused. */
 async function send(bytes: Uint8Array, { start = 0 } = {}) {
-  const reader = await removeGps(new BytesReader(new Uint8Array(bytes)));
+  const reader = await removeGps(new BytesReader(new Uint8Array(bytes)), "orRefuse");
   return reader && Buffer.from(await readRange(reader, { start, end: bytes.length }));
 }
 

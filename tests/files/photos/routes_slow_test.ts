@@ -7,7 +7,7 @@ import { RingClient } from "../../../lib/client/client.ts";
 import { Archives, selectionBytesMax } from "../../../lib/files/photos/archives.ts";
 import { formatOf } from "../../../lib/files/photos/format.ts";
 import { ThumbnailMaker, waitingMax } from "../../../lib/files/photos/thumbnail_maker.ts";
-import { decodeKey, encodeKey } from "../../../lib/protocol/internal_files/access_key.ts";
+import { decodeKey, encodeKey, placesOfLink } from "../../../lib/protocol/internal_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { ip, Ring } from "../../server/ring.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -15,7 +15,7 @@ import { needs, testWithNet } from "../../support/permission.ts";
 import { ask, type HttpRequest } from "../../web/exchange.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
 import { openSite } from "../../web/open_site.ts";
-import { film, join, jpeg, png, pngWith, taken } from "./samples.ts";
+import { box, film, join, jpeg, png, pngWith, taken, track } from "./samples.ts";
 
 const secretText = Secret.generate();
 const secret = new Secret(secretText);
@@ -46,7 +46,7 @@ async function openAlbum(choices = "") {
 }
 
 testWithNet("an archive has the files of a link as they were put, and goes on after a break", async () => {
-  await using album = await openAlbum();
+  await using album = await openAlbum("&keep-places");
   const { guest, backend } = album;
   const whole = await guest("/_ring/zip?name=");
   assertStringIncludes(`${whole.header("content-disposition")}`, "trip.zip");
@@ -76,7 +76,7 @@ testWithNet("an archive has the files of a link as they were put, and goes on af
 });
 
 testWithNet("an archive unpacks to the folder that it is named for, without the folders above", async () => {
-  await using album = await openAlbum();
+  await using album = await openAlbum("&keep-places");
   const { header, bytes } = await album.guest("/_ring/zip?name=trip/day/");
   assertStringIncludes(`${header("content-disposition")}`, "day.zip");
   assertEquals([bytes.includes("day/film.mp4"), bytes.includes("trip/")], [true, false]);
@@ -112,7 +112,7 @@ Deno.test("an archive of too many files is refused, and then counts no more", as
   const files = new FakeBackend();
   const file = files.put("a", "a");
   const [archives, list] = [new Archives(), files.list];
-  const client = { files, mayRead: () => true, hidesGps: false, zone: "UTC" };
+  const client = { files, mayRead: () => true, hidesGps: undefined, zone: "UTC" };
   files.list = ({ limit }) => Promise.resolve(Array(limit).fill(file));
   await assertRejects(() => archives.open([""], client), Error, "at most 100,000 files");
   files.list = list;
@@ -138,9 +138,9 @@ testWithNet("a guest gets the dates of the photos in a folder of the link", asyn
   assertEquals([await datesIn("trip/"), await datesIn("other/")], [dates, {}]);
 });
 
-testWithNet("a link that leaves out places does so at every door", async () => {
-  await using album = await openAlbum("&hide-places");
-  const { guest, act, backend } = album;
+/** Checks that the guest of an album gets no places in the files that can be stripped. */
+async function assertNoPlaces(album: Awaited<ReturnType<typeof openAlbum>>, archive: string): Promise<void> {
+  const { guest } = album;
   const requests: readonly Partial<HttpRequest>[] = [
     {},
     { headers: { "Range": "bytes=100-" } },
@@ -149,7 +149,7 @@ testWithNet("a link that leaves out places does so at every door", async () => {
     { headers: { "X-Amz-Date": "20240714T133000Z" } },
   ];
   // The owner's requests fill the caches first.
-  for (const target of ["/trip/a.jpg", "/trip/b.jpg", "/trip/day/film.mp4", "/_ring/zip?name=trip/"]) {
+  for (const target of ["/trip/a.jpg", "/trip/b.jpg", "/trip/day/film.mp4", archive]) {
     for (const request of requests) {
       assertStringIncludes((await album.ask({ target, headers: owner })).text, "SECRET");
       const { status, bytes } = await guest(target, request);
@@ -160,6 +160,56 @@ testWithNet("a link that leaves out places does so at every door", async () => {
   assertEquals(photo.bytes.length, files["trip/a.jpg"].length);
   const headers = { "If-None-Match": `${photo.header("etag")}` };
   assertEquals((await guest("/trip/a.jpg", { headers })).status, 304);
+}
+
+testWithNet("a new link leaves out places at every door, and sends all other files unchanged", async () => {
+  await using album = await openAlbum();
+  const { guest, act, backend } = album;
+  const put = (target: string, body: Uint8Array) => album.ask({ method: "PUT", target, body, headers: owner });
+  await put("/trip/a.jpg.gz", gzipSync(files["trip/a.jpg"], { level: 0 }));
+  await put("/trip/day/old.mp4", film(track("vide", box("mp4v"))).subarray(0, -8));
+  await assertNoPlaces(album, "/_ring/zip?name=trip/a.jpg&name=trip/day/");
+  const old = await guest("/trip/day/old.mp4");
+  assertEquals(["PIXELS", "mp4v", "SECRET"].map((part) => old.bytes.includes(part)), [true, true, false]);
+  const others = {
+    "/trip/raw.dng": files["trip/raw.dng"],
+    "/trip/a.pdf": join("%PDF-1.4", randomBytes(200_000)),
+    "/trip/a.xmp": join("SECRET"),
+    "/trip/a.gif": join("GIF89a", "\0".repeat(7), "!\xfe\x01a\0;"),
+    "/trip/song.m4a": join(box("ftyp", "M4A "), box("moov", box("udta", "title"))),
+  };
+  for (const [target, body] of Object.entries(others)) {
+    await put(target, body);
+    assertEquals((await guest(target)).bytes, body, target);
+    assertEquals((await guest(target, { headers: { Range: "bytes=2-" } })).bytes, body.subarray(2), target);
+    assert((await guest(`/_ring/zip?name=${target.slice(1)}`)).bytes.includes(body), target);
+  }
+  assertStringIncludes((await guest("/_ring/zip", { method: "POST", body: "trip/" })).text, '"refused":0');
+  assertEquals((await act("/_ring/share?folder=trip/&kind=read&hide-places&keep-places")).status, 400);
+  assertEquals(backend.openBodies, 0);
+});
+
+testWithNet("only links that read and cannot write leave out places, and the answer says so", async () => {
+  await using album = await openAlbum();
+  const links = {
+    "folder=trip/&kind=album": true,
+    "file=trip/a.jpg&kind=read": true,
+    "folder=trip/&kind=read&keep-places": false,
+    "file=trip/a.jpg&kind=read&keep-places": false,
+    "folder=trip/&kind=write": false,
+  };
+  for (const [query, hides] of Object.entries(links)) {
+    const { link, hidesPlaces = false } = JSON.parse((await album.act(`/_ring/share?${query}`)).text);
+    const [cookie = ""] = `${(await album.ask(`/${link}`)).header("set-cookie")}`.split(";");
+    const { status, bytes } = await album.guest("/trip/a.jpg", { headers: { cookie } });
+    assertEquals([status, hidesPlaces, !bytes.includes("SECRET")], [200, hides, hides], query);
+  }
+});
+
+testWithNet("a link with hide-places leaves out places at every door, and refuses other files", async () => {
+  await using album = await openAlbum("&hide-places");
+  const { guest, act, backend } = album;
+  await assertNoPlaces(album, "/_ring/zip?name=trip/");
   for (const target of ["/trip/raw.dng", "/_ring/at/2099-01-01/trip/a.jpg"]) {
     assertEquals((await guest(target)).status, 403);
   }
@@ -173,6 +223,12 @@ Deno.test("the key of such a link has a version that older servers refuse", () =
   const key = { read: ["a/"], write: [], nonce: "0".repeat(32), hidesPlaces: true } as const;
   assertEquals(JSON.parse(encodeKey(key)).version, 5);
   assertEquals(decodeKey("Oma", encodeKey(key))?.hidesPlaces, true);
+});
+
+Deno.test("a server that ignores sendsOthers still finds that a new link hides places", () => {
+  const key = { read: ["a/"], write: [], nonce: "0".repeat(32) };
+  const { version, hidesPlaces } = JSON.parse(encodeKey({ ...key, ...placesOfLink(key, undefined) }));
+  assertEquals([version, hidesPlaces], [5, true]);
 });
 
 testWithNet("a link that has ended says so, and does not ask for the secret", async () => {

@@ -175,7 +175,7 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
     const [days, closes] = [dice.chance(0.5) && { days: 7 }, dice.chance(0.5) && { closes: true as const }];
     return { place, kind, ...limit, ...days, ...closes };
   },
-  plan: ({ id, place, kind, bytes, days, closes, hidesPlaces }, { actor, model }) => ({
+  plan: ({ id, place, kind, bytes, days, closes, hidesPlaces, keepsPlaces }, { actor, model }) => ({
     guest: id,
     ...(closes && { closes: place }),
     async run() {
@@ -184,7 +184,7 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
       const path = `_ring/share?${isFolder(place) ? "folder" : "file"}=${encodePath(place)}` +
         `&kind=${kind}&name=${name}${isExtended ? "&days=1" : time}` +
         (bytes === undefined ? "" : `&bytes=${bytes}`) + (closes ? "&private" : "") +
-        (hidesPlaces ? "&hide-places" : "");
+        (hidesPlaces ? "&hide-places" : keepsPlaces ? "&keep-places" : "");
       const result = await actor.http({ method: "POST", path });
       if (!result.isOk) return result;
       if (isExtended) {
@@ -192,7 +192,7 @@ export const link: StepKind<Grant & { readonly days?: number; readonly closes?: 
       }
       const shown = isExtended && await actor.http({ method: "POST", path: `_ring/link?name=${name}` });
       const { link }: { link: string } = JSON.parse((shown || result).text);
-      const grant = { place, kind, bytes, hidesPlaces };
+      const grant = { place, kind, bytes, hidesPlaces, keepsPlaces };
       const guest: Person = {
         name,
         visitor: "stranger",

@@ -33,13 +33,14 @@ export const putFilm: typeof put = {
   plan: put.plan,
 };
 
-/** Makes a link that leaves out places, for the folder of a video. */
+/** Makes a link for the folder of a video. Most such links leave out places. */
 export const placelessLink: typeof link = {
   weight: 12,
   choose(dice) {
     const films = [...dice.model.files.values()].filter(({ content }) => content.startsWith("film"));
     const place = dice.pick(films.map(({ name }) => parentOf(name) || name));
-    return { place, kind: "read", closes: true, hidesPlaces: true };
+    const places = dice.pick([{}, {}, { hidesPlaces: true }, { hidesPlaces: true }, { keepsPlaces: true }] as const);
+    return { place, kind: "read", closes: true, ...places };
   },
   plan: link.plan,
 };
