@@ -32,7 +32,7 @@ const aboutFiles = {
   equalUpload: "Identical files are not stored again, and files that you choose together never replace each other.",
   sparedInSite: "In the site folder, it keeps the folders of other deploys (`--to www/docs/`), mounts and mirrors.",
   sparedElsewhere:
-    "A deploy keeps the folders of other deploys (`--to docs/`), files such as `.env`, everything private, and everything that a mirror, a share link, the web UI or a program has created.",
+    "Elsewhere, it keeps the folders of other deploys, files such as `.env`, everything private, and everything that a mirror, a share link, the web UI or a program has created.",
   /** The files of such a folder may move to the new site folder, or stay. No address may have other readers. */
   usedFolder:
     "Public folders whose paths others depend on stay, and are published by name: buckets, mounts, and the folders of other domains, mirrors, share links and programs.",

@@ -1,8 +1,8 @@
 /**
- * The readers of a file after an undo, a restore, a move or a collection, at a real server. The random histories in
- * `../histories/` check that nobody reads too much. These examples also check that nobody reads too little.
+ * The readers of a file after an undo, a restore, a move or a collection, at a real server. Its site is `/`.
+ * The random histories in `../histories/` check where marks may be. These examples say where they are.
  */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { lineOfRecord, lineOfStep } from "../../lib/protocol/change_list.ts";
 import { markerLine } from "../../lib/protocol/internal_files/marker.ts";
@@ -18,6 +18,7 @@ import type { Ring } from "./ring.ts";
 
 const ada = { "Authorization": `Basic ${btoa("ada:wonder")}` };
 const password = "/*\n  Basic-Auth: ada:wonder\n";
+const lostPassword = "would lose its password";
 
 /** The owner of a ring. Each action is a command of its own, and returns its ID. */
 class Owner {
@@ -159,26 +160,38 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.put("club/a");
     const deletion = await owner.send("DELETE club/a");
     await owner.ask((client) => client.purge("club/_headers"));
-    await owner.undo(deletion);
-    await owner.assertReaders({ "club/a": "nobody" });
+    await assertRejects(() => owner.undo(deletion), Error, lostPassword);
   },
-  "a password opens the files that come back to it, however often and far they were moved": async (owner) => {
+  "a file does not leave its password": async (owner) => {
     await owner.put("_headers", password.replace("/", "/club/"));
-    for (const name of ["club/a", "club/b", "club/c"]) await owner.put(name);
-    for (let round = 0; round < 2; round++) {
-      await owner.move("club/", "away/");
-      await owner.undo(await owner.move("away/", "further/"));
-      await owner.move("away/", "further/");
-      await owner.move("further/", "club/");
-      await owner.move("club/a", "a");
-      await owner.move("a", "club/a");
-      await owner.assertReaders({ "club/a": "ada", "club/b": "ada" });
-    }
-    await owner.move("club/", "away/");
-    await owner.set("away/a", "private");
-    await owner.put("away/b", "changed");
-    await owner.move("away/", "club/");
-    await owner.assertReaders({ "club/a": "nobody", "club/b": "nobody", "club/c": "ada" });
+    await owner.put("club/a");
+    await assertRejects(() => owner.move("club/", "away/"), Error, lostPassword);
+    await assertRejects(() => owner.send("COPY club/a", { Destination: "/a" }), Error, lostPassword);
+    await owner.set("p/", "private");
+    await owner.move("club/a", "p/a");
+    await owner.assertReaders({ "p/a": "nobody" });
+  },
+  "a private folder may lose its password": async (owner) => {
+    await owner.set("p/", "private");
+    await owner.put("p/_headers", password);
+    await owner.put("p/a");
+    await owner.send("DELETE p/_headers");
+    await owner.assertReaders({ "p/a": "nobody" });
+  },
+  "the password of a private folder opens no private file that moves there": async (owner) => {
+    for (const folder of ["p/", "q/"]) await owner.set(folder, "private");
+    await owner.put("q/_headers", password);
+    for (const name of ["p/tax", "q/a"]) await owner.put(name);
+    await owner.move("p/tax", "q/tax");
+    await owner.move("q/a", "q/b");
+    await owner.assertReaders({ "q/tax": "nobody", "q/b": "ada" });
+  },
+  "the mark of a file moves with it, and outlasts the mark of its folder": async (owner) => {
+    for (const name of ["secret", "p/a"]) await owner.put(name);
+    for (const place of ["secret", "p/"]) await owner.set(place, "private");
+    await owner.move("secret", "p/secret");
+    await owner.set("p/", "public-read");
+    await owner.assertReaders({ "p/secret": "nobody", "p/a": "everybody" });
   },
   "a password for one name opens no private file that gets this name": async (owner) => {
     await owner.put("_headers", password.replace("*", "plan"));
@@ -198,31 +211,12 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.undo(second);
     await owner.assertReaders({ "site/a": "everybody" });
   },
-  "an undo opens the folder that its command has closed, and the next undo closes it again": async (owner) => {
-    for (const name of ["site/a", "drafts/a"]) await owner.put(name);
-    for (const name of ["site/same", "drafts/same"]) await owner.put(name, "same");
+  "an undo leaves the marks that its command has made, and says so": async (owner) => {
+    for (const name of ["a", "site/a", "drafts/a", "drafts/b"]) await owner.put(name);
     await owner.set("drafts/", "private");
-    const { id } = await owner.undo(await owner.move("drafts/", "site/"));
-    await owner.assertReaders({ "site/a": "everybody", "site/same": "everybody", "drafts/a": "nobody" });
-    await owner.undo(id);
-    await owner.put("site/new");
-    await owner.assertReaders({ "site/a": "nobody", "site/same": "nobody", "site/new": "nobody" });
-  },
-  "an undo leaves a folder private that has newer files, and says so": async (owner) => {
-    for (const name of ["site/a", "drafts/a"]) await owner.put(name);
-    await owner.set("drafts/", "private");
-    const move = await owner.move("drafts/", "site/");
-    await owner.put("site/salaries");
-    assert((await owner.undo(move)).madePrivate?.includes("site/"));
-    await owner.assertReaders({ "site/a": "nobody", "site/salaries": "nobody" });
-  },
-  "an undo opens a file that a private one with the same content has replaced": async (owner) => {
-    for (const name of ["a", "p/a"]) await owner.put(name, "same");
-    await owner.set("p/", "private");
-    const move = await owner.move("p/a", "a");
-    await owner.assertReaders({ a: "nobody" });
-    await owner.undo(move);
-    await owner.assertReaders({ "a": "everybody", "p/a": "nobody" });
+    assertEquals((await owner.undo(await owner.move("drafts/b", "a"))).madePrivate, ["a"]);
+    assert((await owner.undo(await owner.move("drafts/", "site/"))).madePrivate?.includes("site/"));
+    await owner.assertReaders({ "a": "nobody", "site/a": "nobody", "drafts/a": "nobody" });
   },
   "a preview stays closed when its folder is renamed, and its list has no passwords": async (owner) => {
     await owner.put("club/_headers", password);
@@ -239,8 +233,7 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     assertEquals(files.map(({ readers }) => readers), [{ place: "club/" }]);
     await owner.move("club/", "other/");
     assertEquals(await status({}), 401);
-    await owner.ask((client) => client.publish(sha256));
-    await owner.assertReaders({ "club/new": "nobody" });
+    await assertRejects(() => owner.ask((client) => client.publish(sha256)), Error, lostPassword);
   },
   "a restore of the current version changes nobody's access": async (owner) => {
     for (const name of ["a", "p/a"]) await owner.put(name);
@@ -271,8 +264,8 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.put("a");
     const line = lineOfRecord(await owner.recordOf("a"));
     const readers = { users: ["0".repeat(64)], place: "club/" };
-    await owner.ask((client) => client.change([{ ...line, name: "club/a", readers }]));
-    await owner.assertReaders({ "club/a": "nobody" });
+    const restore = () => owner.ask((client) => client.change([{ ...line, name: "club/a", readers }]));
+    await assertRejects(restore, Error, lostPassword);
   },
 };
 

@@ -40,7 +40,7 @@ const helpWord = /^--?(h|help)$/;
 export const serviceCommand: Command<readonly string[]> = {
   headline: "ring service: run a server, a nightly backup or a mirror as a service of the system",
   usage: `\
-  sudo ring service --install --ip 10.0.0.1 --site www/   the first server of a ring
+  sudo ring service --install --ip 10.0.0.1               the first server of a ring
   sudo ring service --install --join INVITATION           another one
   sudo ring service backup /mnt/nas/ring --keep 30 --keep-monthly 12 --install
 
@@ -49,7 +49,7 @@ The flags are those of \`ring server\`. --install adds them to the settings in
 /var/lib/ring, unless you give --data.
 
 Without --install, the command only prints a unit with the flags:
-  ring service --ip 10.0.0.1 --site www/ | sudo tee /etc/systemd/system/ring.service
+  ring service --ip 10.0.0.1 | sudo tee /etc/systemd/system/ring.service
 
 On macOS it prints a property list for launchd:
   ring service --join INVITATION | sudo tee /Library/LaunchDaemons/ring.plist

@@ -60,6 +60,7 @@ export async function planMarks(backend: Files, change: MarkedChange): Promise<P
     : await rulesAfter(backend, [...markers, ...headers]);
   const [byIndex, added]: [(Permission | undefined)[], Map<string, ListedFile>] = [[], new Map()];
   const [madePrivate, closed]: [string[], string[]] = [[], []];
+  const closedSince = new Set<string>();
   for (const marker of markers) added.set(marker.name, marker);
   const turns = new Turns();
   for (const write of writes) {
@@ -75,6 +76,8 @@ export async function planMarks(backend: Files, change: MarkedChange): Promise<P
     else {
       const permission = await permissionOfFile(backend, { write, before: change.rules, after });
       byIndex.push(permission);
+      const folder = findClosedSince(backend, { write, rules: change.rules });
+      if (folder !== undefined) closedSince.add(folder);
       if (permission.acl !== "private" || intent.type === "delete" || place === undefined) continue;
       const isAsked = aclOf(line) === "private" && intent.type !== "copy";
       if (!isAsked && !hasRecords(backend, name)) return refuseInBucket(name);
@@ -89,7 +92,12 @@ export async function planMarks(backend: Files, change: MarkedChange): Promise<P
   const newFolders = [...unasked].filter((name) => !isLiveMark(change.newest(name))).flatMap((name) =>
     placeOf(name) ?? []
   );
-  return { byIndex, added: [...added.values(), ...ended], madePrivate: [...newFolders, ...madePrivate], closed };
+  return {
+    byIndex,
+    added: [...added.values(), ...ended],
+    madePrivate: [...new Set([...newFolders, ...closedSince, ...madePrivate])],
+    closed,
+  };
 }
 
 /** The private folders whose markers the change writes, or has to add. */
@@ -181,6 +189,17 @@ async function permissionOfFile(
   if (asked.length === 0) return {};
   const guard = placeOf(line.name) === undefined ? undefined : await after.guardOf(line.name);
   return asked.every((readers) => readers && isCovered(readers, guard)) ? {} : marked;
+}
+
+/** The folder of a restored version, if that has become private after the version was written. */
+function findClosedSince(
+  backend: Files,
+  { write: { line }, rules }: { write: Write; rules: SiteRules },
+): string | undefined {
+  const { stamp } = factOf(line, "restores") ?? {};
+  const folder = stamp === undefined ? undefined : rules.folders.findHere(folderAbove(line.name));
+  const marker = folder === undefined ? undefined : markerOf(backend, folder);
+  return stamp !== undefined && marker !== undefined && !marker.deleted && marker.stamp > stamp ? folder : undefined;
 }
 
 /** Whether the next content of a name is private. */
