@@ -65,7 +65,9 @@ export class Marks {
   *#findGuessed(change: Change): Generator<string> {
     for (const place of change.after.marks.closed.difference(change.before.marks.closed)) {
       // An upload marks a `_headers` with passwords, which no visitor gets anyway.
-      if (place === change.intent.closes || leafOf(place) === "_headers") continue;
+      if ([change.intent.closes, change.intent.closesMeanwhile].includes(place) || leafOf(place) === "_headers") {
+        continue;
+      }
       if (this.#findReason(place, change) === undefined) {
         yield `${place} is private, although nobody has asked for that`;
       }

@@ -98,6 +98,8 @@ export interface Intent {
   readonly opens?: string;
   /** The place that the owner makes private. */
   readonly closes?: string;
+  /** The place that the owner makes private in one of the parts of the step. */
+  readonly closesMeanwhile?: string;
   /** Whether files that were opened one by one stay open in the folder that is closed, as for the ACL of a bucket. */
   readonly keepsOpened?: boolean;
   /** The privacy that the whole ring gets. */

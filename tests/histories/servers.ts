@@ -140,7 +140,10 @@ export class Server {
   get privacy(): Privacy {
     const stored = this.#ring.live.map(({ store }) => privacyOf(store.scan(privacyQuery)));
     const { defaultSite: site } = this.#options;
-    const isNew = site !== undefined && this.#ring.live.every(({ store }) => store.scan(privacyQuery).length === 0);
+    const isNew = site !== undefined &&
+      this.#ring.live.every(({ store }) =>
+        store.scan(privacyQuery).length === 0 && store.scan({ after: "a", limit: 1, tombstones: true }).length === 0
+      );
     return isNew ? { isPrivate: true, published: [site], site } : stored.find(({ site }) => site !== undefined) ?? {};
   }
 

@@ -1,5 +1,5 @@
 /**
- * The data of programs is private from its first byte. The real programs run in `tests/e2e/clients/recipes_test.ts`.
+ * No new data of programs is stored at a public path. The real programs run in `tests/e2e/clients/recipes_test.ts`.
  */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { setAcl } from "../../lib/cli/access/private.ts";
@@ -15,54 +15,56 @@ function s3Of({ ring, secret }: Owner): ReturnType<typeof s3Client> {
   return s3Client(port, { secretKey: secret?.reveal() ?? "" });
 }
 
-/** Sends the requests of `restic init`. */
-async function initRestic(owner: Owner, folder: string): Promise<void> {
+/** Sends the requests of `restic init`, until one is refused. Returns the last status. */
+async function initRestic(owner: Owner, folder: string): Promise<number> {
   const headers = { Accept: "application/vnd.x.restic.rest.v2" };
   for (const path of ["?create=true", key, "config"]) {
-    const target = `/${folder}${path}`;
-    assertEquals(await owner.send({ method: "POST", target, headers, body: "data" }), 200);
+    const status = await owner.send({ method: "POST", target: `/${folder}${path}`, headers, body: "data" });
+    if (status !== 200) return status;
   }
+  return 200;
 }
 
-testWithoutSite("a new repository of restic is private, also beside a site", async (owner) => {
+testWithoutSite("a new repository of restic needs a private folder", async (owner) => {
   owner.save({ "site/index.html": "", "site/www/a.html": "" });
   await owner.run("sync ~/site/");
-  for (const folder of ["backups/", "www/", ""]) await initRestic(owner, folder);
-  const s3 = s3Of(owner);
-  for (const path of [key, "config"]) {
-    await s3({ method: "PUT", target: `/www/s3/${path}`, body: "data" });
-  }
+  for (const folder of ["backups/", "www/", ""]) assertEquals(await initRestic(owner, folder), 409);
+  const { status, text } = await s3Of(owner)({ method: "PUT", target: `/www/s3/${key}`, body: "data" });
+  assertEquals(status, 409);
+  assertStringIncludes(text, "ring private");
+  await owner.mark("backups/");
+  assertEquals(await initRestic(owner, "backups/"), 200);
   await owner.run("sync ~/site/");
-  const repositories = ["backups/", "www/", "www/s3/", ""];
-  await owner.assertFiles({
-    public: ["index.html", "www/a.html"],
-    private: repositories.flatMap((folder) => [`${folder}config`, folder + key]).sort(),
-  });
+  await owner.assertFiles({ public: ["index.html", "www/a.html"], private: ["backups/config", `backups/${key}`] });
 });
 
-testWithoutSite("a new state of Terraform is private, under any name", async (owner) => {
+testWithoutSite("a new state of Terraform is refused at a public path, under any name", async (owner) => {
   const requests = [
-    { method: "POST", target: "/a.tfstate", headers: json, body: "{}" },
-    { method: "POST", target: "/b/locked?ID=1", headers: json, body: "{}" },
-    { method: "POST", target: "/b/summed", headers: { ...json, "Content-MD5": "x" }, body: "{}" },
-    { method: "PUT", target: "/b/written", body: state },
-    { method: "POST", target: "/b/data.json", headers: json, body: '{"version":4}' },
-    { method: "PUT", target: "/b/config", body: "of a site" },
-  ];
-  for (const request of requests) assertEquals(await owner.send(request), 201);
-  await s3Of(owner)({ method: "PUT", target: "/b/s3", body: state });
-  await owner.assertFiles({
-    public: ["b/config", "b/data.json"],
-    private: ["a.tfstate", "b/locked", "b/s3", "b/summed", "b/written"],
-  });
+    [201, { method: "POST", target: "/b/data.json", headers: json, body: '{"version":4}' }],
+    [201, { method: "PUT", target: "/b/config", body: "of a site" }],
+    [409, { method: "POST", target: "/a.tfstate", headers: json, body: "{}" }],
+    [409, { method: "POST", target: "/b/locked?ID=1", headers: json, body: "{}" }],
+    [409, { method: "POST", target: "/b/summed", headers: { ...json, "Content-MD5": "x" }, body: "{}" }],
+    [409, { method: "PUT", target: "/b/written", body: state }],
+  ] as const;
+  for (const [status, request] of requests) assertEquals(await owner.send(request), status, request.target);
+  assertEquals((await s3Of(owner)({ method: "PUT", target: "/b/s3", body: state })).status, 409);
+  await owner.assertFiles({ public: ["b/config", "b/data.json"] });
 });
 
-testWithoutSite("existing data of programs stays public, and ring status warns", async (owner) => {
-  owner.save({ "old/a.tfstate": "{}", [`old/backups/${key}`]: "key", "old/backups/config": "" });
-  await owner.run("put ~/old/ --all");
-  await owner.send({ method: "POST", target: "/a.tfstate?ID=1", headers: json, body: state });
-  await owner.send({ method: "PUT", target: `/backups/${key}`, body: "another" });
-  await owner.assertFiles({ public: ["a.tfstate", "backups/config", `backups/${key}`] });
+testWithoutSite("existing data of programs stays writable, and ring status warns", async (owner) => {
+  await owner.mark("old/");
+  await owner.mark("backups/");
+  await initRestic(owner, "backups/");
+  await owner.send({ method: "PUT", target: "/old/state", body: state });
+  await owner.run("public old/ backups/");
+  await owner.run("move old/state a.tfstate");
+  const other = `backups/keys/${"b".repeat(64)}`;
+  assertEquals(await owner.send({ method: "POST", target: "/a.tfstate?ID=1", headers: json, body: state }), 200);
+  for (const name of [other, "a.tfstate.tflock"]) {
+    assertEquals(await owner.send({ method: "PUT", target: `/${name}`, body: "another" }), 201);
+  }
+  await owner.assertFiles({ public: ["a.tfstate", "a.tfstate.tflock", "backups/config", `backups/${key}`, other] });
   const { output, json: { exposed } } = await owner.run("status");
   assertEquals(exposed, ["a.tfstate", "backups/"]);
   assertStringIncludes(output, "restic repository in backups/; to protect it: ring private backups/\n");

@@ -116,10 +116,10 @@ testAsOwner("no undo or restore replaces a due file, and those of stored files w
 testAsOwner("the due files of a mirror do not block an undo", async (owner) => {
   using _ = await joinSmall(owner);
   owner.save({ "Album/a.txt": "a" });
-  await owner.mirrorOnce("~/Album");
+  await owner.mirrorOnce("~/Album --to /");
   await put(owner, { "notes/n.txt": "one" });
   owner.save({ "Album/film.mp4": large("film") });
-  await owner.mirrorOnce("~/Album");
+  await owner.mirrorOnce("~/Album --to /");
   await leaveAlone(owner);
   assertMatch(await outputOf(owner, "undo --yes"), /1 file deleted/);
 }, options);

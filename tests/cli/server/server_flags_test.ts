@@ -172,7 +172,7 @@ const mistakes: [string[], string][] = [
   [["--ip", "[::]"], "--ip :: listens on all addresses of this machine"],
   [
     ["--site", "/var/www/html"],
-    '--site must be a top-level folder in the ring, such as www/, not "/var/www/html". To serve a local folder',
+    '--site must be a top-level folder in the ring, such as www/, or /, not "/var/www/html". To serve a local folder',
   ],
   [["--ip", "a/b"], '--ip must be an IP address or a host name, not "a/b"'],
   [["--advertise", "0.0.0.0"], "--advertise must be HOST or HOST:PORT"],

@@ -31,11 +31,12 @@ export const renamePrivate: MachineKind<RenamePrivate> = {
     if (setup.mirrors === "private" || setup.site !== undefined) return undefined;
     const [folder, to] = [`diary${id}/`, `memo${id}.md`];
     const name = `${folder}secret.txt`;
+    const closed = machines.prefix + (isInFolder ? folder : name);
     async function* turns() {
       await act({ id, on, do: "save", name, content: first }, scene);
       if (!(yield* comeToRest(scene))) return;
       const wasPublic = (await ring.at(0).get(visitors.stranger, encodePath(machines.prefix + name))).status === 200;
-      if (!(await actor.ring("private", machines.prefix + (isInFolder ? folder : name))).isOk) return;
+      if (!(await actor.ring("private", closed)).isOk) return;
       machines.lookAtRing({ isByMirror: true });
       yield;
       if (!(yield* comeToRest(scene))) return;
@@ -50,10 +51,10 @@ export const renamePrivate: MachineKind<RenamePrivate> = {
         yield;
       }
       if (wasPublic && !machine.output.includes("private", printed)) {
-        machines.noteUnequal(`${on} does not say that ${to} is private`);
+        machines.noteUnequal(`${on} does not say why ${to} waits`);
       }
     }
-    return { ...inTurns(turns(), scene), hasSeveralCommands: true };
+    return { ...inTurns(turns(), scene), closesMeanwhile: closed, hasSeveralCommands: true };
   },
 };
 

@@ -75,7 +75,7 @@ const folders: readonly [how: string, isSpared: boolean, make: (owner: Owner) =>
   }],
   ["made by a mirror of the whole ring", true, async (owner) => {
     owner.save({ "shared/box/inner/a.txt": "a" });
-    await owner.mirrorOnce("~/shared");
+    await owner.mirrorOnce("~/shared --to /");
   }],
 ];
 
@@ -138,7 +138,7 @@ const saves: readonly (readonly string[])[] = [
 
 testWithoutSite("a mirror's document stays one when a program saves it by renaming", async (owner) => {
   owner.save({ "shared/a.txt": "a", "site/index.html": "" });
-  await owner.mirrorOnce("~/shared");
+  await owner.mirrorOnce("~/shared --to /");
   for (const requests of saves) {
     for (const [method = "", name, to] of requests.map((request) => request.split(" "))) {
       const more = method === "PUT" ? { body: `${requests}` } : {};
@@ -185,7 +185,7 @@ const fates: readonly [what: string, left: string[], act: (owner: Owner) => Prom
 for (const [what, left, act] of fates) {
   testWithoutSite(`a deploy knows the file of a mirror after ${what}`, async (owner) => {
     owner.save({ "shared/docs/a.txt": "a", "site/index.html": "" });
-    await owner.mirrorOnce("~/shared");
+    await owner.mirrorOnce("~/shared --to /");
     await act(owner);
     await owner.run("sync ~/site/");
     assertEquals(await owner.names(), [...left, "index.html"].sort());
@@ -195,10 +195,10 @@ for (const [what, left, act] of fates) {
 testWithoutSite("a deployed file stays one when a mirror edits it, but not under a new name", async (owner) => {
   owner.save({ "site/index.html": "", "site/edited.html": "1", "site/old.html": "2" });
   await owner.run("sync ~/site/");
-  await owner.mirrorOnce("~/shared");
+  await owner.mirrorOnce("~/shared --to /");
   owner.save({ "shared/edited.html": "new", "site/edited.html": undefined, "site/old.html": undefined });
   Deno.renameSync(owner.path("shared/old.html"), owner.path("shared/renamed.html"));
-  await owner.mirrorOnce("~/shared");
+  await owner.mirrorOnce("~/shared --to /");
   await owner.run("sync ~/site/");
   assertEquals(await owner.names(), ["index.html", "renamed.html"]);
 });

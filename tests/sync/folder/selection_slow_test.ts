@@ -55,7 +55,7 @@ const rows: readonly {
 const commands: Readonly<Record<string, (owner: Owner) => Promise<unknown>>> = {
   put: (owner) => owner.run("put ~/folder/"),
   sync: (owner) => owner.run("sync ~/folder/"),
-  mirror: (owner) => owner.mirrorOnce("~/folder"),
+  mirror: (owner) => owner.mirrorOnce("~/folder --to /"),
 };
 
 /** Saves the files of all rows, and the file of `--secret-file` as it is during a change of the secret. */
@@ -85,7 +85,7 @@ for (const [name, run] of Object.entries(commands)) {
 testWithoutSite("a running mirror keeps a download private, and a secret that is replaced", async (owner) => {
   owner.save({ "folder/login": `${owner.secret?.reveal()}\n${Secret.generate()}\n` });
   owner.secretFile = owner.path("folder/login");
-  await using mirror = await owner.mirror("~/folder");
+  await using mirror = await owner.mirror("~/folder --to /");
   Deno.copyFileSync(owner.path("folder/login"), owner.path("new"));
   Deno.renameSync(owner.path("new"), owner.path("folder/login"));
   owner.save({ "folder/copy/.ringprivate": "a.txt", "folder/copy/a.txt": "a" });

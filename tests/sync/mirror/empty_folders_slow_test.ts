@@ -55,31 +55,31 @@ testWithoutSite("running mirrors make, empty, rename, replace and delete folders
 
 testWithoutSite("a folder with files has no marker, which older mirrors would leave", async (owner) => {
   makeFolders(owner, "a/new");
-  await owner.mirrorOnce("~/a");
-  await owner.mirrorOnce("~/b");
+  await owner.mirrorOnce("~/a --to /");
+  await owner.mirrorOnce("~/b --to /");
   assertEquals(await markersOf(owner), ["new"]);
   owner.save({ "a/new/x.txt": "1" });
-  await owner.mirrorOnce("~/a");
-  await owner.mirrorOnce("~/b");
+  await owner.mirrorOnce("~/a --to /");
+  await owner.mirrorOnce("~/b --to /");
   assertEquals([await markersOf(owner), treeOf(owner.path("b"))], [[], ["new/", "new/x.txt"]]);
 });
 
 testWithoutSite("a folder stays if only its file is deleted in the ring", async (owner) => {
   owner.save({ "a/one/x": "1", "a/dav/x": "2", "a/two/x": "3", "a/mac/x": "4", "a/mac/.DS_Store": "" });
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   await owner.run("delete one/x");
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   await owner.run("delete two/ mac/");
   assertEquals(await owner.send({ method: "DELETE", target: "/dav/x" }), 204);
   assertEquals(await owner.send({ method: "MKCOL", target: "/made/" }), 201);
-  await owner.mirrorOnce("~/a");
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
+  await owner.mirrorOnce("~/a --to /");
   assertEquals(treeOf(owner.path("a")), ["dav/", "mac/", "made/", "one/"]);
   assertEquals(await markersOf(owner), ["made"]);
   owner.save({ file: "5" });
   await owner.run("put ~/file --as one");
   assertEquals(await owner.send({ method: "DELETE", target: "/made/" }), 204);
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   assertEquals(treeOf(owner.path("a")), ["dav/", "mac/", "one"]);
 });
 
@@ -110,7 +110,7 @@ testWithoutSite("a laptop can have only some folders, and get the others later",
 testWithoutSite("no name of a folder is sent that is left out or private", async (owner) => {
   owner.save({ "b/.ringignore": "/*\n!/work/\n", "b/work/.env": "4", "b/work/.git/HEAD": "5" });
   makeFolders(owner, "b/work/.git/refs");
-  await owner.mirrorOnce("~/b");
+  await owner.mirrorOnce("~/b --to /");
   assertEquals(await owner.names(), []);
   owner.save({ "a/.ringignore": "*.log\ndrafts/\n", "a/logs/a.log": "1", "a/index.html": "2" });
   makeFolders(owner, "a/drafts/empty", "a/.hidden", "a/.git/refs", "a/shown");
@@ -127,25 +127,25 @@ testWithoutSite("no name of a folder is sent that is left out or private", async
 testWithoutSite("a private folder stays private when a mirror deletes or renames it", async (owner) => {
   owner.save({ "a/pay/x.txt": "1", "a/index.html": "2" });
   makeFolders(owner, "a/pay/empty");
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   await owner.mark("pay/");
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   Deno.renameSync(owner.path("a/pay"), owner.path("a/wages"));
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   assertEquals(await markersOf(owner), ["wages", "wages/empty"]);
   owner.save({ "a/pay/y.txt": "3", "a/wages/z.txt": "4" });
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   await owner.assertFiles({ public: ["index.html"], private: ["pay/y.txt", "wages/x.txt", "wages/z.txt"] });
 });
 
 testWithoutSite("a key makes and deletes only the folders that it may write", async (owner) => {
   makeFolders(owner, "all/docs/kept", "all/ada/old");
-  await owner.mirrorOnce("~/all");
+  await owner.mirrorOnce("~/all --to /");
   owner.logIn(await owner.addKey({ name: "ada", write: ["ada/"], read: ["docs/"] }));
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   owner.save({ "a/docs/kept": undefined, "a/ada/old": undefined });
   makeFolders(owner, "a/ada/new", "a/docs/new");
-  const output = await owner.mirrorOnce("~/a");
+  const output = await owner.mirrorOnce("~/a --to /");
   assertEquals(output.match(/\S+ (stays|is not) [^:]*/g), [
     "docs/new/ is not uploaded",
     "docs/kept/ is not deleted in the ring",
@@ -163,7 +163,7 @@ testWithoutSite("a key makes and deletes only the folders that it may write", as
 testWithoutSite("ring move and ring delete take the empty folders along", async (owner) => {
   owner.save({ "a/old/x.txt": "1", "a/pay/y.txt": "2", "a/open/z.txt": "3" });
   makeFolders(owner, "a/old/empty", "a/old-too", "a/bare", "a/pay/dismissals");
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   await owner.mark("pay/");
   await moveFiles(owner.context(), { from: "old/", to: "new/" });
   await moveFiles(owner.context(), { from: "bare/", to: "new/bare/" });

@@ -22,21 +22,21 @@ testWithoutSite("another ring gets the files of a mirror only with --new-ring", 
   const other = await startOther(owner, stack);
   owner.save({ "a/tax/2026.txt": "income", "a/index.html": "home" });
   await owner.mark("tax/");
-  await owner.mirrorOnce("~/a");
-  await assertRejects(() => other.mirror("~/a"), Error, "belongs to another ring");
+  await owner.mirrorOnce("~/a --to /");
+  await assertRejects(() => other.mirror("~/a --to /"), Error, "belongs to another ring");
   assertEquals(
-    new Set((await other.run("mirror ~/a --new-ring --dry-run")).json.put as string[]),
+    new Set((await other.run("mirror ~/a --to / --new-ring --dry-run")).json.put as string[]),
     new Set(["index.html", "tax/2026.txt"]),
   );
-  await assertRejects(() => other.mirror("~/a"), Error, "--new-ring");
+  await assertRejects(() => other.mirror("~/a --to /"), Error, "--new-ring");
   assertEquals(await other.names(), []);
   // The newer deletion in the other ring is not about this folder's file.
   await other.send({ method: "PUT", target: "/index.html", body: "other" });
   await other.send({ method: "DELETE", target: "/index.html" });
   await other.mark("tax/");
-  await other.mirrorOnce("~/a --new-ring");
+  await other.mirrorOnce("~/a --to / --new-ring");
   await other.assertFiles({ public: ["index.html"], private: ["tax/2026.txt"] });
-  await assertRejects(() => owner.mirror("~/a"), Error, "belongs to another ring");
+  await assertRejects(() => owner.mirror("~/a --to /"), Error, "belongs to another ring");
 });
 
 testWithoutSite("a state that names no servers recognizes its ring by a version", async (owner) => {

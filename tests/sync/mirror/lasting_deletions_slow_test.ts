@@ -18,7 +18,7 @@ testWithoutSite("files that are too large for an undo are deleted only with --ye
   const [one, two] = ["1", "2"].map((digit) => digit.repeat(300_000));
   owner.save({ "a/videos/1.mp4": one, "a/old.mp4": two, "a/small.txt": "small" });
   {
-    await using mirror = await owner.mirror("~/a");
+    await using mirror = await owner.mirror("~/a --to /");
     Deno.renameSync(owner.path("a/old.mp4"), owner.path("a/new.mp4"));
     owner.save({ "a/videos": undefined });
     await mirror.says(/Left 1 deleted file of .* in the ring, at videos\/1.mp4: the server runs ring 0\.9\.0 or older/);
@@ -26,7 +26,7 @@ testWithoutSite("files that are too large for an undo are deleted only with --ye
     await mirror.says(/deleted small.txt in the ring/);
     assertEquals(await owner.names(), ["new.mp4", "videos/1.mp4"]);
   }
-  await owner.mirrorOnce("~/a --yes");
+  await owner.mirrorOnce("~/a --to / --yes");
   assertEquals(await owner.names(), ["new.mp4"]);
 });
 

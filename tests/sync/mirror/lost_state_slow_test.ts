@@ -8,7 +8,7 @@ testWithoutSite("a backup that is restored while the mirror runs takes nothing b
     cpSync(owner.path(from), owner.path(to), { recursive: true, preserveTimestamps: true });
   owner.save({ "a/plan.txt": "old", "a/deleted.txt": "old", "a/same.txt": "same" });
   owner.save({ "a/purged.txt": "password" });
-  await using mirror = await owner.mirror("~/a");
+  await using mirror = await owner.mirror("~/a --to /");
   copy("a", "backup");
   await owner.send({ method: "DELETE", target: "/deleted.txt" });
   await owner.run("purge purged.txt");

@@ -29,13 +29,13 @@ testWithoutSite("a mirror that ends during a large upload reports no failure", a
       const late = Object.assign(job, { run: () => ended.promise.then(begin) });
       return upload = run.call(this, late);
     });
-  const mirror = await owner.mirror("~/a");
+  const mirror = await owner.mirror("~/a --to /");
   owner.save({ "a/film.mp4": "x".repeat(batchBytesMax + 1) });
   await begun.promise;
   await mirror.interrupt();
   ended.resolve();
   await Promise.allSettled([upload]);
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   assertEquals(await owner.names(), ["film.mp4"]);
   assertEquals(mirror.output.match(/.*error.*/i)?.[0], undefined);
 });

@@ -26,7 +26,7 @@ testWithoutSite("a first upload gets no undo, also if it wins a conflict", async
   for (const name of Object.keys(manyTexts("a", 3))) {
     Deno.utimeSync(owner.path(name), new Date(), Date.now() / 1000 + 60);
   }
-  const output = await owner.mirrorOnce("~/a");
+  const output = await owner.mirrorOnce("~/a --to /");
   assertEquals(output.match(/Conflict|\d put, .*/g), ["Conflict", "3 put, 0 deleted in the ring"]);
 });
 
@@ -34,7 +34,7 @@ testWithoutSite(
   "an undo without an ID says that the undo of a first upload would delete the originals",
   async (owner) => {
     owner.save({ "a/photo.jpg": "original" });
-    await owner.mirrorOnce("~/a");
+    await owner.mirrorOnce("~/a --to /");
     const { message } = await assertRejects(() => owner.run("undo"), RingError);
     assertMatch(
       message,

@@ -23,10 +23,10 @@ testWithoutSite(
   "files that are copied back from a stick stay, and ring status has one event with their undo",
   async (owner) => {
     saveOld(owner, good);
-    await owner.mirrorOnce("~/a");
+    await owner.mirrorOnce("~/a --to /");
     owner.save(spoilt);
-    assert(!/older contents/.test(await owner.mirrorOnce("~/a")));
-    await using mirror = await owner.mirror("~/a");
+    assert(!/older contents/.test(await owner.mirrorOnce("~/a --to /")));
+    await using mirror = await owner.mirror("~/a --to /");
     saveOld(owner, good);
     await mirror.says(/2 files went back to older contents: "list.txt", "plan.txt"/);
     assertEquals(folderTexts(owner, "a"), { "plan.txt": "good plan", "list.txt": "good list" });
@@ -66,12 +66,12 @@ testWithoutSite(
 
 testWithoutSite("a deletion and a renamed, edited file stand beside files that were copied back", async (owner) => {
   saveOld(owner, { ...good, "a/old/one": "1", "a/draft": "2" });
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   owner.save(spoilt);
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   saveOld(owner, good);
   owner.save({ "a/old": undefined, "a/draft": undefined, "a/final": "2, edited" });
-  for (const machine of ["a", "b"]) await owner.mirrorOnce(`~/${machine}`);
+  for (const machine of ["a", "b"]) await owner.mirrorOnce(`~/${machine} --to /`);
   assertEquals(folderTexts(owner, "b"), { "plan.txt": "good plan", "list.txt": "good list", final: "2, edited" });
 });
 

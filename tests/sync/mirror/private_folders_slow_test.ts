@@ -182,7 +182,7 @@ testWithoutSite("a private mirror that has lost its state does not become a publ
 async function makeConflict(owner: Owner): Promise<void> {
   owner.save({ "a/pay": "winner", "b/pay": "loser" });
   Deno.utimeSync(owner.path("b/pay"), 1000, 1000);
-  for (const folder of ["a", "b", "a"]) await owner.mirrorOnce(`~/${folder}`);
+  for (const folder of ["a", "b", "a"]) await owner.mirrorOnce(`~/${folder} --to /`);
 }
 
 function findCopy(owner: Owner, folder: string): string {
@@ -195,7 +195,7 @@ testWithoutSite("the conflict copy of a private file stays private under another
   await owner.set("private site/pay");
   await makeConflict(owner);
   rename(owner, findCopy(owner, "b"), "b/mine");
-  await owner.mirrorOnce("~/b");
+  await owner.mirrorOnce("~/b --to /");
   await owner.assertFiles({ private: ["site/mine", "site/pay"] });
 });
 
@@ -205,9 +205,9 @@ testWithoutSite("the conflict copy of a private file stays private after the fil
   await owner.set("private site/pay");
   await makeConflict(owner);
   await owner.run("delete site/pay");
-  await owner.mirrorOnce("~/b");
+  await owner.mirrorOnce("~/b --to /");
   rename(owner, findCopy(owner, "b"), "b/mine");
-  await owner.mirrorOnce("~/b");
+  await owner.mirrorOnce("~/b --to /");
   await owner.assertFiles({ private: ["site/mine"] });
 });
 

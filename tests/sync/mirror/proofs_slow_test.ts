@@ -24,10 +24,10 @@ async function withServer(owner: Owner, data: string, act: () => Promise<unknown
 
 /** Mirrors the folder `a`, copies the server's data to `backup`, and then mirrors the changes of a week. */
 async function backUpAndWork(owner: Owner, work: () => void): Promise<void> {
-  await withServer(owner, "data", () => owner.mirrorOnce("~/a"));
+  await withServer(owner, "data", () => owner.mirrorOnce("~/a --to /"));
   cpSync(owner.path("data"), owner.path("backup"), { recursive: true });
   work();
-  await withServer(owner, "data", () => owner.mirrorOnce("~/a"));
+  await withServer(owner, "data", () => owner.mirrorOnce("~/a --to /"));
 }
 
 testWithoutSite("changes at a restored server replace no newer work", async (owner) => {
@@ -39,7 +39,7 @@ testWithoutSite("changes at a restored server replace no newer work", async (own
     for (const line of ["put ~/plan.txt", "put ~/new.txt", "delete list.txt"]) {
       await owner.run(line);
     }
-    await owner.mirrorOnce("~/a");
+    await owner.mirrorOnce("~/a --to /");
   });
   assertEquals(folderTexts(owner, "a"), {
     "plan.txt": "last week, and more",
@@ -57,7 +57,7 @@ testWithoutSite("a restored server gets the saves, deletions and renames again",
     Deno.renameSync(owner.path("a/old.txt"), owner.path("a/renamed.txt"));
   });
   await withServer(owner, "backup", async () => {
-    assertMatch(await owner.mirrorOnce("~/a"), /The ring lacks the last changes of 4 files/);
+    assertMatch(await owner.mirrorOnce("~/a --to /"), /The ring lacks the last changes of 4 files/);
     assertEquals(await owner.names(), ["plan.txt", "renamed.txt", "same.txt"]);
   });
   assertEquals(folderTexts(owner, "a"), { "plan.txt": "new", "renamed.txt": "2", "same.txt": "3" });
@@ -215,6 +215,6 @@ testWithoutSite("a private mirror is told when it loses against one of the whole
   await owner.mirrorOnce("~/all --to /");
   owner.save({ "docs/plan.txt": "mine", "all/docs/plan.txt": "newer" });
   Deno.utimeSync(owner.path("all/docs/plan.txt"), new Date(), Date.now() / 1000 + 60);
-  for (const folder of ["docs", "all"]) await owner.mirrorOnce(`~/${folder}`);
+  for (const folder of ["docs", "all"]) await owner.mirrorOnce(`~/${folder} --to /`);
   assertMatch(await owner.mirrorOnce("~/docs"), /Conflict in plan\.txt: the version of \S+ is newer/);
 });

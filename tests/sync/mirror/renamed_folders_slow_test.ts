@@ -213,14 +213,14 @@ testWithoutSite("a folder that is renamed here sends no file that was ignored or
   await owner.run("purge old/purged");
   owner.save({ "a/old/sent": "1", "a/old/purged": "password", "a/old/raw/1": "2", "a/.ringignore": "/old/raw/" });
   Deno.utimeSync(owner.path("a/old/purged"), 1e9, 1e9);
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   Deno.renameSync(owner.path("a/old"), owner.path("a/new"));
   owner.save({ "a/old/other": "3" });
   for (const _ of ["start", "restart"]) {
-    assertMatch(await owner.mirrorOnce("~/a"), /Files in new\/ are not uploaded, as .ringignore left them out/);
+    assertMatch(await owner.mirrorOnce("~/a --to /"), /Files in new\/ are not uploaded, as .ringignore left them out/);
     assertEquals(await owner.names(), ["new/sent", "old/other"]);
   }
   owner.save({ "a/.ringignore": "" });
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   assertEquals(await owner.names(), ["new/raw/1", "new/sent", "old/other"]);
 });

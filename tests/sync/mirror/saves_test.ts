@@ -29,7 +29,7 @@ testWithoutSite("a file that a program shortens without changing its date is sen
   };
   Deno.mkdirSync(owner.path("a"));
   save("place, picture");
-  await using mirror = await owner.mirror("~/a");
+  await using mirror = await owner.mirror("~/a --to /");
   save("picture");
   await mirror.says(/put photo\.jpg 7 B/);
   assertEquals(Deno.readTextFileSync(owner.path("a/photo.jpg")), "picture");
@@ -56,8 +56,8 @@ Deno.test("a database and its logs wait for each other, and a deleted log does n
 
 testWithoutSite("a closed database never meets its old log in another folder", async (owner) => {
   owner.save({ "a/x.db": "no rows", "a/x.db-wal": "10 rows" });
-  await using _ = await owner.mirror("~/a");
-  await using b = await owner.mirror("~/b");
+  await using _ = await owner.mirror("~/a --to /");
+  await using b = await owner.mirror("~/b --to /");
   // In this order, a late event cannot make the database look complete while its log is still there.
   owner.save({ "a/x.db-wal": undefined, "a/x.db": "100 rows" });
   await b.says(/got x\.db 8 B/);

@@ -14,9 +14,9 @@ const [composed, decomposed] = ["B\u00fcro", "Bu\u0308ro"];
 
 testWithoutSite("a name in a second encoding replaces and deletes nothing", async (owner) => {
   owner.save({ [`a/${composed}/a.txt`]: "first", [`a/${composed}.txt`]: "first" });
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   owner.save({ [`a/${decomposed}/b.txt`]: "second", [`a/${decomposed}.txt`]: "second" });
-  const { json } = await owner.run("mirror ~/a --dry-run");
+  const { json } = await owner.run("mirror ~/a --to / --dry-run");
   assertEquals([json.put, json.deletedInRing], [[], []]);
 }, needsExactNames());
 
@@ -29,13 +29,13 @@ testWithoutSite("stuck files are named until the user has decided about each", a
     await owner.send({ method: "PUT", target, body: "5" });
   }
   {
-    await using mirror = await owner.mirror("~/a");
+    await using mirror = await owner.mirror("~/a --to /");
     assertMatch(mirror.output, /equal with the ring, except for 4 that are stuck/);
     for (const text of [/ignored on this computer: "videos\/"/, /Thumbs.db/, /links .* "link"/]) {
       assertMatch(mirror.output, text);
     }
   }
-  await using mirror = await owner.mirror("~/a");
+  await using mirror = await owner.mirror("~/a --to /");
   await untilStatus(owner, /: behind, 4 stuck/);
   const { output } = await owner.run("status");
   for (const text of [/Büro .* accent/, /engine.part .* !engine.part/, /control character/, /kdbx .* confidential/]) {
@@ -50,7 +50,9 @@ testWithoutSite("stuck files are named until the user has decided about each", a
 
 testWithoutSite("a file that a program keeps writing is stuck until it is closed", async (owner) => {
   let skipped = 0;
-  await using mirror = await owner.mirror("~/a", { clock: { ...systemClock, now: () => performance.now() + skipped } });
+  await using mirror = await owner.mirror("~/a --to /", {
+    clock: { ...systemClock, now: () => performance.now() + skipped },
+  });
   {
     using log = Deno.createSync(owner.path("a/app.log"));
     await eventually(() => {
@@ -64,7 +66,9 @@ testWithoutSite("a file that a program keeps writing is stuck until it is closed
 
 testWithoutSite("a database that a program keeps writing is stuck only after an hour", async (owner) => {
   let skipped = 0;
-  await using mirror = await owner.mirror("~/a", { clock: { ...systemClock, now: () => performance.now() + skipped } });
+  await using mirror = await owner.mirror("~/a --to /", {
+    clock: { ...systemClock, now: () => performance.now() + skipped },
+  });
   using database = openSqlite(owner.path("a/x.db"));
   database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF; CREATE TABLE rows (x)");
   using log = Deno.createSync(owner.path("a/app.log"));

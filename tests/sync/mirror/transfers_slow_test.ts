@@ -99,13 +99,13 @@ testWithoutSite("a start waits whichever connection a busy server closes", async
 });
 
 testWithoutSite("a mirror whose named server is gone uses another that it knows", async (owner) => {
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   {
     using listener = Deno.listen({ hostname: ip, port: 0 });
     owner.address = `${ip}:${listener.addr.port}`;
   }
   owner.save({ "a/plan.txt": "plan" });
-  assertMatch(await owner.mirrorOnce("~/a"), /put plan\.txt/);
+  assertMatch(await owner.mirrorOnce("~/a --to /"), /put plan\.txt/);
 });
 
 testWithoutSite("a mirror does not send its own output again and again", async (owner) => {
@@ -150,10 +150,10 @@ testWithoutSite("a file whose folder is renamed during its upload is sent once",
 
 testWithoutSite("a dry run adds up the bytes that would travel", async (owner) => {
   owner.save({ "a/old": "moved" });
-  await owner.mirrorOnce("~/a");
+  await owner.mirrorOnce("~/a --to /");
   owner.save({ "a/old": undefined, "a/new": "moved", "a/1": "1".repeat(1000), "a/2": "2".repeat(500) });
   await owner.send({ method: "PUT", target: "/3", body: "333" });
-  const { output, json } = await owner.run("mirror ~/a --dry-run");
+  const { output, json } = await owner.run("mirror ~/a --to / --dry-run");
   assertMatch(output, /would upload 1.5 kB and download 3 B in all/);
   assertEquals([json.uploadBytes, json.downloadBytes], [1500, 3]);
 });

@@ -75,9 +75,9 @@ testWithoutSite(
   "ring status shows a line that came while the mirror was off, and none of a first start",
   async (owner) => {
     owner.save({ "a/plan.txt": "1", "a/build/out": "2", "a/.ringignore": "build/\n" });
-    assertMatch(await owner.mirrorOnce("~/a"), /equal with the ring$/m);
+    assertMatch(await owner.mirrorOnce("~/a --to /"), /equal with the ring$/m);
     owner.save({ "a/videos/1.mp4": "3", "a/.ringignore": "build/\nvideos/\n" });
-    await using _ = await owner.mirror("~/a");
+    await using _ = await owner.mirror("~/a --to /");
     const shown = /: up to date; 1 ignored file only there, never sent: videos\/1.mp4$/m;
     await eventually(async () => shown.test((await owner.run("status")).output));
   },
