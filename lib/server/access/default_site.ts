@@ -44,9 +44,11 @@ export class DefaultSite {
     return this.#site !== undefined && this.#backend.server.isCurrent ? this.#site : undefined;
   }
 
-  /** Whether this server's disk has no record of a file, a folder or a setting. */
+  /** Whether this server's disk has no record of a file, a folder or a setting. Versions outlast `ring gc`. */
   isUnusedHere(): boolean {
-    return !this.#driver.read((store) => queries.some((query) => store.scan(query).some(showsUse)));
+    return !this.#driver.read((store) =>
+      queries.some((query) => [...store.scan(query), ...store.versions(query)].some(showsUse))
+    );
   }
 
   /** Stores the default if these lines are the first use of the ring. Resolves to a refusal if that fails. */
