@@ -116,6 +116,7 @@ Deno.test({
     const look = await share("Oma Käthe", "read");
     await owner.waitForText("#access", "private");
     await owner.page.click("#share");
+    await owner.waitForText(".shares", "photos without GPS locations");
     const closing = owner.page.getByRole("switch", { name: "Keep this folder private" });
     await closing.uncheck();
     await owner.page.click("#question-confirm");
@@ -146,7 +147,11 @@ Deno.test({
     await owner.page.getByLabel("Share this file").press("Enter");
     await owner.page.press("#sharing-new", "Enter");
     await owner.page.locator("#sharing-name:focus").waitFor();
+    await owner.page.getByLabel("Send the originals").press("Space");
+    const made = owner.page.waitForRequest(/share\?.*keep-places/);
+    await owner.page.focus("#sharing-name");
     await owner.page.keyboard.type("Tom\n");
+    await made;
     const link = await owner.page.textContent("dialog[open] .line code") ?? "";
     await reader.page.setViewportSize({ width: 1024, height: 768 });
     await reader.page.goto(link);
