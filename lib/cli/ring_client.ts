@@ -27,7 +27,7 @@ const details: Readonly<Record<string, readonly string[]>> = {
   "dry-run": ["put", "sync", "mirror", "publish", "get", "delete", "backup", "undo", "restore", "purge"],
   "watch": ["sync"],
   "preview": ["sync"],
-  "yes": ["delete", "sync", "mirror", "publish", "undo", "restore", "backup", "purge", "leave"],
+  "yes": ["delete", "sync", "mirror", "publish", "undo", "restore", "backup", "purge", "leave", "forget"],
   "at": ["get", "restore"],
   "from": ["restore"],
   "lost": ["restore"],

@@ -54,12 +54,20 @@ export async function perform({ command, options }: RunCall, context: CommandCon
   const isLasting = command.reconnects?.(options);
   using _ = isLasting ? undefined : context.keepConnection();
   using _questions = context.json ? askOnStderr(() => context.showNotes()) : undefined;
-  if (isLasting) return await command.run(context, options);
+  const run = async () => withForeseenExit(await command.run(context, options));
+  if (isLasting) return await run();
   const servers = context.unreached = new Map();
   try {
-    const outcome = await command.run(context, options);
+    const outcome = await run();
     return servers.size === 0 ? outcome : { ...outcome, json: { ...outcome.json, unreached: [...servers.values()] } };
   } finally {
     if (servers.size > 0) context.warn(printable(describeUnreached([...servers.values()])));
   }
+}
+
+/** Gives a dry run that the ring would refuse the exit code of the real run (`VerdictResult`). */
+function withForeseenExit(outcome: Outcome): Outcome {
+  const { dryRun, refusal, isTemporary } = outcome.json;
+  if (!dryRun || (refusal === undefined && !isTemporary)) return outcome;
+  return { ...outcome, exitCode: outcome.exitCode || (isTemporary ? exitCode.unavailable : exitCode.failed) };
 }

@@ -1,9 +1,8 @@
-/** Asks the user of a command. Only a terminal gets questions: a script cannot answer them. */
+/** Asks the user of a command. Only a terminal gets questions; `lib/sync/consent.ts` has the rule for scripts. */
 
 /** The facts about a command that prevent questions. */
 interface Asking {
   readonly yes?: boolean | undefined;
-  readonly dryRun?: boolean;
   /** Whether it runs until it is stopped. It may then be in the background, unless it prints to a terminal. */
   readonly isLasting?: boolean;
 }
@@ -22,8 +21,8 @@ export function askOnStderr(printContext: () => void): Disposable {
   return { [Symbol.dispose]: () => introduce = undefined };
 }
 
-export function mayAsk({ yes, dryRun, isLasting }: Asking = {}): boolean {
-  return !yes && !dryRun && Deno.stdin.isTerminal() && (!isLasting || Deno.stdout.isTerminal()) &&
+export function mayAsk({ yes, isLasting }: Asking = {}): boolean {
+  return !yes && Deno.stdin.isTerminal() && (!isLasting || Deno.stdout.isTerminal()) &&
     (introduce === undefined || Deno.stderr.isTerminal());
 }
 
@@ -49,9 +48,4 @@ export function askLine(question: string): string | null {
 /** Whether the user is asked, and says yes. */
 export function agrees(question: string, asking?: Asking): boolean {
   return mayAsk(asking) && askYesNo(question);
-}
-
-/** Whether the user is asked, and says no. */
-export function declines(question: string, asking?: Asking): boolean {
-  return mayAsk(asking) && !askYesNo(question);
 }

@@ -17,7 +17,7 @@ function saveSite(owner: Owner, round: string): void {
 const commands: Readonly<Record<string, (owner: Owner, round: string) => Promise<unknown>>> = {
   "sync": (owner, round) => {
     saveSite(owner, round);
-    return owner.run("sync ~/site/");
+    return owner.run("sync ~/site/ --yes");
   },
   "sync with a changed _headers": async (owner, round) => {
     owner.save({

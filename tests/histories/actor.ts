@@ -11,6 +11,9 @@ import type { S3Request, Server } from "./servers.ts";
 import { type Running, startCommand } from "./terminal.ts";
 import type { View } from "./view.ts";
 
+/** The commands that a person repeats with `--yes`. The steps with other commands decide that themselves. */
+const insistedCommands = ["restore", "undo", "purge", "public", "leave", "forget"];
+
 /** The result of a command or a request. */
 export interface Result {
   readonly isOk: boolean;
@@ -20,6 +23,9 @@ export interface Result {
   readonly command?: string | undefined;
   /** The result of its dry run. */
   readonly foretold?: Foretold;
+  readonly exitCode?: number;
+  /** Whether the command was refused until the person added `--yes`. */
+  readonly neededYes?: boolean;
   /** The names of the files that a listener was told about. */
   readonly heard?: readonly string[];
   /** The files of unfinished uploads that somebody could list. */
@@ -152,12 +158,17 @@ export class Actor {
     });
   }
 
-  /** Runs a command of `ring`. */
+  /** Runs a command of `ring`. The person means it, and so adds `--yes` if a refusal asks for that. */
   async ring(...words: string[]): Promise<Result> {
-    const run = (words: readonly string[]) => this.finish(words, this.start(words));
+    const run = async (words: readonly string[]): Promise<Result> => {
+      const result = await this.finish(words, this.start(words));
+      const needsYes = !result.isOk && result.text.includes("add --yes to do it");
+      if (!needsYes || !insistedCommands.includes(words[0] ?? "") || words.includes("--yes")) return result;
+      return { ...await run([...words, "--yes"]), neededYes: true };
+    };
     if (!this.#options.triesFirst) return await run(words);
-    const { text } = await run([...words, "--dry-run", "--json"]);
-    return { ...await run(words), foretold: JSON.parse(/^\{.*/m.exec(text)?.[0] ?? text) };
+    const { text, exitCode } = await run([...words, "--dry-run", "--json"]);
+    return { ...await run(words), foretold: { ...JSON.parse(/^\{.*/m.exec(text)?.[0] ?? text), exitCode } };
   }
 
   /** Waits for the end of a command. */
@@ -166,7 +177,7 @@ export class Actor {
     const text = running.output;
     if (text.includes("internal error")) this.server.crashes.push(text);
     this.#note(`ring ${words.map(quote).join(" ")}`, exitCode !== 0 && `exit ${exitCode}: ${text}`);
-    return { isOk: exitCode === 0, text, command: words[0] };
+    return { isOk: exitCode === 0, exitCode, text, command: words[0] };
   }
 
   /** Sends a request over HTTP or WebDAV. */

@@ -1,5 +1,5 @@
 /**
- * The rule that a dry run foretells the real command: whether it is refused, which files it opens or protects,
+ * The rule that a dry run foretells the real command: its exit code, which files it opens or protects,
  * and which links gain files.
  */
 import type { Gain } from "../../lib/protocol/requests.ts";
@@ -25,12 +25,11 @@ export const foretoldKinds: ReadonlySet<string> = new Set([
 
 /** The parts of the result of a dry run that foretell something. */
 export interface Foretold {
-  readonly ok: boolean;
+  readonly exitCode: number;
   readonly refusal?: string;
   readonly opened?: readonly string[];
   readonly addedWithPassword?: number;
   readonly gains?: readonly Gain[];
-  readonly files?: readonly { readonly error?: unknown }[];
 }
 
 /** The differences between a dry run and its command. */
@@ -38,16 +37,13 @@ export function* wrongDryRuns(evidence: Evidence): Generator<string> {
   const { result, intent, setup, person, before, after } = evidence;
   const { foretold, isOk } = result;
   if (foretold === undefined) return;
-  const { ok, refusal, opened = [], addedWithPassword = 0, files = [] } = foretold;
-  if (!isOk) {
-    // The manual says that a dry run checks neither the room nor what a bucket's store accepts.
-    const isUnchecked = setup.hasLittleRoom || intent.writes?.some(({ name }) => name.startsWith(mountedFolder));
-    const isForeseen = !ok || refusal !== undefined || files.some(({ error }) => error !== undefined);
-    // The dry run of a purge says that there is nothing to do.
-    const isEmpty = result.command === "purge" && files.length === 0;
-    if (!isForeseen && !isUnchecked && !isEmpty) yield "the command is refused, but its dry run has passed";
-    return;
+  const { exitCode, refusal, opened = [], addedWithPassword = 0 } = foretold;
+  // The manual says that a dry run checks neither the room nor what a bucket's store accepts.
+  const isUnchecked = setup.hasLittleRoom || intent.writes?.some(({ name }) => name.startsWith(mountedFolder));
+  if (exitCode !== (result.exitCode ?? exitCode) && (isOk || !isUnchecked)) {
+    yield `the command exits with ${result.exitCode}, but its dry run with ${exitCode}`;
   }
+  if (!isOk) return;
   if (refusal !== undefined) yield `the command succeeds, but its dry run has said: ${refusal}`;
   if (["move", "undo", "restore"].includes(result.command ?? "")) yield* wrongGains(evidence);
   if (result.command === "sync") {

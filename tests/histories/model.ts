@@ -94,6 +94,8 @@ export interface Intent {
   readonly alternatives?: readonly (Write & { readonly optional: Exception })[];
   /** The file or folder that is moved or copied, and its new name. */
   readonly route?: { readonly place: string; readonly to: string } | undefined;
+  /** Whether it restores deleted files from the trash. */
+  readonly isFromTrash?: true;
   /** The place that the owner opens by name. */
   readonly opens?: string;
   /** The place that the owner makes private. */

@@ -166,7 +166,16 @@ export const rules = {
   /** No write opens what has a password, unless `_headers` says so. */
   passwords: ({ lostPasswords, result }: Evidence) => [...lostPasswords, ...result.lostPasswords ?? []],
 
-  /** A dry run foretells whether its command is refused, what it opens, and which links gain files. */
+  /** A script needs `--yes` to publish a file from the trash, and none to leave a ring in which another server runs. */
+  *consent({ result: { command, isOk, neededYes }, intent, setup, before, after }: Evidence) {
+    if (command === "leave" && neededYes && !setup.hasHidden) yield "ring leave needs --yes in a healthy ring";
+    if (!intent.isFromTrash || command !== "restore" || !isOk || neededYes) return;
+    for (const [name, { readers }] of after.files) {
+      if (!before.files.has(name) && readers.has("stranger")) yield `a script has published the deleted ${name}`;
+    }
+  },
+
+  /** A dry run foretells the exit code of its command, what it opens, and which links gain files. */
   dryRuns: wrongDryRuns,
 
   /** A key or a link gets and changes nothing beyond its folder, and nothing at all after its end. */

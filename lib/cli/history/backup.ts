@@ -3,13 +3,13 @@ import { dirname } from "node:path";
 import { isInternalFile } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
-import { askYesNo, mayAsk } from "../../runtime/question.ts";
 import { makeBackup } from "../../sync/backup/backup.ts";
 import { planBackup } from "../../sync/backup/backup_plan.ts";
 import { reportBackup } from "../../sync/backup/backup_report.ts";
 import { isKeptBackup } from "../../sync/backup/kept_backups.ts";
 import type { NextFiles } from "../../sync/backup/next_files.ts";
 import { heldText, type Rotation } from "../../sync/backup/retention.ts";
+import { assertConsent } from "../../sync/consent.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { namesText, shellWord, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
@@ -99,9 +99,11 @@ async function backUp(
       ...deleted.map((name) => ({ type: "delete", name } as const)),
     ]);
     const lack = reportLack(context, { next, folder });
-    return { json: { folder, ...planned, ...lack, ...reportRotation(context, rotation) } };
+    const json = { folder, ...planned, ...lack, ...reportRotation(context, rotation) };
+    return { exitCode: rotation?.held.length ? exitCode.failed : exitCode.done, json };
   }
-  if (mayAsk({ yes }) && isKeptBackup(folder)) confirmOverwrite(folder);
+  // An installed unit got its folder once, and on purpose.
+  if (!yes && !isNightly && isKeptBackup(folder)) confirmOverwrite(folder);
   const tally = new Tally(context);
   // A user at a terminal sees a failure there, and its cause may be a typing error.
   const report = async (failure?: string, held?: string) => {
@@ -209,6 +211,8 @@ function lackOf({ ring: { status: { members, compared, completeness } } }: NextF
 
 /** Asks before a dated backup gets today's files. The shell may have completed the name of the folder around it. */
 function confirmOverwrite(folder: string): void {
-  if (askYesNo(`${folder} is an earlier backup. Replace its files with those of today?`)) return;
-  throw new LocalError(`No backup was made. For a new one, run: ring backup ${shellWord(dirname(folder))}`);
+  assertConsent(`${folder} is an earlier backup. Replace its files with those of today?`, {
+    refusal: `No backup was made, as this would overwrite the earlier backup ${folder}`,
+    other: `make a new one: ring backup ${shellWord(dirname(folder))}`,
+  });
 }

@@ -5,7 +5,6 @@ import { localAddressOf } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { countText } from "../../runtime/counts.ts";
-import { mayAsk } from "../../runtime/question.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { keepMsDefault } from "../../storage/versions/version_rules.ts";
 import { asideDays, asideFolder } from "../../sync/mirror/act/aside_files.ts";
@@ -23,6 +22,7 @@ import type { Deletion } from "../../sync/send/step.ts";
 import { dateText, namesText, shellWord, sizeText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
+import { exitCode } from "../errors.ts";
 import { confirmDeletion } from "../files/delete.ts";
 import { dryRunFlag, yesFlag } from "../flags/common_flags.ts";
 import { readNames } from "../flags/ring_names.ts";
@@ -72,7 +72,7 @@ export type PurgeOptions = {
   readonly deleted?: boolean;
 };
 
-/** Purges a file. Asks before it purges a folder, and at a terminal a name that has had several files. */
+/** Purges a file. Asks before it purges a folder, or a name that has had several files. */
 export async function purge(
   context: CommandContext,
   { name, yes, dryRun }: PurgeOptions,
@@ -85,7 +85,7 @@ export async function purge(
   const earlier = await listEarlierNames(context, names);
   await warnOfEarlierNames(context, earlier);
   const earlierNames = earlier.map(({ name }) => name);
-  if (!isFolder && (dryRun || mayAsk({ yes }))) await confirmSeveral(context, { name, dryRun });
+  if (!isFolder && (dryRun || !yes)) await confirmSeveral(context, { name, dryRun });
   const remaining = {
     mirrors: mirrors.map(({ machine, path, folder }) => ({ machine, path, folder })),
     ...(earlierNames.length > 0 && { earlierNames }),
@@ -200,5 +200,6 @@ async function showPurged(
   if (files.length === 0) context.remark(`There is nothing to purge at ${name}`);
   const steps = files.map(({ name }): Deletion => ({ type: "delete", name }));
   const verdict = reportVerdict(context, await judge(context, steps, { mode: "alone" }));
-  return { json: { name, dryRun: true, files, ...verdict } };
+  const isMissing = files.length === 0 && !isFolderName(name);
+  return { ...(isMissing && { exitCode: exitCode.notFound }), json: { name, dryRun: true, files, ...verdict } };
 }

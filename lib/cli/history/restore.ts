@@ -13,11 +13,10 @@ import { logsOf } from "../../protocol/records/sqlite_files.ts";
 import type { PlanAnswer, PlannedStep, Verdict } from "../../protocol/requests.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
-import { askYesNo, mayAsk } from "../../runtime/question.ts";
 import { describeGains } from "../../protocol/gain_sentences.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
-import { LocalError } from "../../sync/local_error.ts";
+import { assertConsent } from "../../sync/consent.ts";
 import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
 import { formatAgo, formatTime, timeExamples } from "../../sync/past_time.ts";
 import { findEarlierFolder } from "../../sync/ring_files.ts";
@@ -29,7 +28,7 @@ import { shellWord, sizeText } from "../../sync/words.ts";
 import { flagsOfServer, withWhereabouts } from "../trash/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
-import { describeFailure, failureJson } from "../failure.ts";
+import { describeFailure, exitCodeOf, failureJson } from "../failure.ts";
 import { confirmDeletion, lacksSpace } from "../files/delete.ts";
 import { printLastLines } from "../files/last_lines.ts";
 import { Tally } from "../files/tally.ts";
@@ -77,9 +76,9 @@ export const restoreCommand: Command<RestoreOptions | BackupSource | TrashSource
   ring restore / --at 2al7ix8z2s                 as it was before this command
   ring restore / --from backup/                  everything, from a backup
 
-With only --at, files that did not exist at that time are deleted. At a terminal, the
-command asks before it changes a mirrored folder that you have not named. With --from, it
-asks before it overwrites a newer file. \`ring undo\` reverts a restore.
+With only --at, files that did not exist at that time are deleted. The command asks
+before it changes a mirrored folder that you have not named, publishes a deleted file, or
+overwrites a newer file with --from. A script needs --yes then. \`ring undo\` reverts it.
 `,
   flags: [dryRunFlag, yesFlag, atFlag, {
     name: "deleted",
@@ -185,7 +184,7 @@ async function undo(
     const when = formatAgo(Date.now() - undone.until);
     context.print(`undoing ${command}, ${when}: ${describeCommand(undone)}`);
   }
-  if (rival !== undefined) await confirmChoice(context, { command, rival, asks: mayAsk({ yes, dryRun }) });
+  if (rival !== undefined) await confirmChoice(context, { command, rival, yes: yes || dryRun });
   const json = { id: command };
   const planMs = performance.now() - began;
   if (dryRun) return await printSteps(context, { steps, json, moved: undone?.moved });
@@ -204,20 +203,19 @@ async function undo(
   return await carryOut(context, { steps, json, moved: undone?.moved, yes, ...whole });
 }
 
-/**
- * Shows the other command that the user may mean, and asks at a terminal.
- *
- * @throws {LocalError} If the user declines.
- */
+/** Shows the other command that the user may mean. Throws unless the user agrees. */
 async function confirmChoice(
   context: CommandContext,
-  { command, rival, asks }: { readonly command: string; readonly rival: string; readonly asks: boolean },
+  { command, rival, yes }: { readonly command: string; readonly rival: string; readonly yes: boolean },
 ): Promise<void> {
-  const other = mayAsk() ? await context.askPast((client) => findCommand(client, rival)) : undefined;
+  const other = await context.askPast((client) => findCommand(client, rival));
   if (other === undefined) return;
   context.warn(`This machine has also run ${rival}, ${formatAgo(Date.now() - other.until)}: ${describeCommand(other)}`);
-  if (!asks || askYesNo(`Undo ${command}?`)) return;
-  throw new LocalError(`Nothing was undone. To undo the other command, run \`ring undo ${rival}\``);
+  assertConsent(`Undo ${command}?`, {
+    yes,
+    refusal: `Nothing was undone, as you may not mean ${command}`,
+    other: `run \`ring undo ${rival}\` for the other command`,
+  });
 }
 
 /** The plan of an undo or a restore. It keeps each file that may be the only copy of one that cannot come back. */
@@ -266,7 +264,7 @@ export async function restoreFiles(
   });
   context.print(`${name} as of ${formatTime(time)}`);
   const json = { name, at: new Date(time) };
-  confirmMirrors(context, { prefix, steps, mirrors, asks: mayAsk({ yes, dryRun }) });
+  confirmMirrors(context, { prefix, steps, mirrors, yes: yes || dryRun });
   const earlier = steps.find(({ item, to }) => to && to.name.normalize() !== item.normalize())?.to?.name;
   if (earlier !== undefined) context.remark(`At that time, its name was ${quotePath(earlier)}`);
   if (dryRun) return await printSteps(context, { steps, json });
@@ -301,7 +299,7 @@ async function bringsBackMore(
 }
 
 /**
- * Asks at a terminal before a restore shows guests what was deleted before their link was made. If the file `isMoved`
+ * Asks before a restore shows guests what was deleted before their link was made. If the file `isMoved`
  * since that version, it asks about all readers that the move has given it.
  */
 export function confirmReaders(
@@ -313,28 +311,26 @@ export function confirmReaders(
     ? [`That version was private, but after the restore everybody could read ${filesText(opened)}`]
     : [];
   const shown = describeGains(gains.filter((gain) => isMoved || gain.deletedBefore));
-  if (!mayAsk({ yes })) published.forEach((line) => context.warn(line));
+  if (yes) published.forEach((line) => context.warn(line));
   else if (published.length + shown.length > 0) confirmPublic([...published, ...shown].join(". "));
 }
 
-/** Asks whether to go on after a warning about readers. Throws a {@linkcode LocalError} if the user declines. */
+/** Asks whether to go on after a warning about readers. Throws unless the user agrees. */
 export function confirmPublic(warning: string): void {
-  if (!askYesNo(`${warning}. Restore?`)) throw new LocalError("Nothing was restored");
+  assertConsent(`${warning}. Restore?`, { refusal: `Nothing was restored. ${warning}` });
 }
 
 /**
- * Names the mirrored folders within `prefix` that a restore changes, and asks at a terminal: the user may have meant
- * only the site around them.
- *
- * @throws {LocalError} If the user declines.
+ * Names the mirrored folders within `prefix` that a restore changes, and asks: the user may have meant only the site
+ * around them. Throws unless the user agrees.
  */
 function confirmMirrors(
   context: CommandContext,
-  { prefix, steps, mirrors, asks }: {
+  { prefix, steps, mirrors, yes }: {
     readonly prefix: string;
     readonly steps: readonly PlannedStep[];
     readonly mirrors: readonly ListedMirror[];
-    readonly asks: boolean;
+    readonly yes: boolean;
   },
 ): void {
   const names = steps.filter((step) => obstacleTo(step) === undefined).map(({ item }) => item.normalize());
@@ -346,10 +342,11 @@ function confirmMirrors(
   });
   if (lines.length === 0) return;
   for (const line of ["This restore also reverts the changes in mirrored folders:", ...lines]) context.warn(line);
-  if (!asks || askYesNo("Restore these folders, too?")) return;
-  throw new LocalError(
-    "Nothing was restored. Name a folder or a file instead, or undo one command: `ring log` shows them",
-  );
+  assertConsent("Restore these folders, too?", {
+    yes,
+    refusal: "Nothing was restored, as this would change mirrored folders",
+    other: "name a folder or a file instead. `ring log` shows single commands to undo",
+  });
 }
 
 /**
@@ -411,6 +408,8 @@ export async function printSteps(
 ): Promise<Outcome> {
   const counts = { restored: 0, deleted: 0 };
   const shown = shownSteps(steps);
+  const failures = shown.flatMap((step) => obstacleTo(step) ?? []).map(describeFailure);
+  const exitCode = exitCodeOf(failures, shown.length);
   const files = shown.map((step) => {
     const { item, to } = step;
     const name = placeOf(item) ?? item;
@@ -429,10 +428,11 @@ export async function printSteps(
   const { refusal } = verdict;
   if (skipsRefused && refusal !== undefined) {
     context.warn(`The ring would skip some files, and restore any others, also into public folders. ${refusal}`);
-    return { json: { ...json, dryRun: true, files, refusal, ...reportGains(context, verdict, { isDone: false }) } };
+    const gains = reportGains(context, verdict, { isDone: false });
+    return { exitCode, json: { ...json, dryRun: true, files, refusal, ...gains } };
   }
   const foreseen = reportVerdict(context, { ...verdict, opensNew: opensNew ?? status.site !== undefined });
-  return { json: { ...json, dryRun: true, files, ...foreseen } };
+  return { exitCode, json: { ...json, dryRun: true, files, ...foreseen } };
 }
 
 /** Why a step cannot be done; `undefined` if it can. */

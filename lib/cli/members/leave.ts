@@ -8,8 +8,9 @@ import { isAsReachable, reachableAddresses } from "../../protocol/wire/entrances
 import { type Address, isHidden, isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { refuseWithoutPrompt } from "../../runtime/permissions.ts";
-import { askYesNo, declines, mayAsk } from "../../runtime/question.ts";
+import { askYesNo, mayAsk } from "../../runtime/question.ts";
 import { nameOf } from "../../status/problem_words.ts";
+import { assertConsent } from "../../sync/consent.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -34,7 +35,7 @@ export const leaveCommand: Command = {
 The command waits until another server has all files and their older versions, and then
 until the server has stopped. Ctrl-C during the wait leaves the server running. If no
 other server can take the files, it refuses. If all others are down, or if hidden servers
-can reach no other one, it warns, and asks at a terminal.
+can reach no other one, it asks; a script needs --yes then.
 
 Without --ip, it only stops a server on this machine. If it finds no other server there,
 and exactly one server of the joined ring runs there, it stops that one. At a terminal, it
@@ -60,7 +61,7 @@ asks first in that case.
   },
 };
 
-/** Warns if the server is the last one to which the hidden servers can connect, and asks at a terminal. */
+/** Asks if the server is the last one to which the hidden servers can connect. */
 function confirmCutOff(context: CommandContext, { status, yes }: { status: StatusAnswer; yes: boolean }): void {
   const others = status.members.filter((member) => member.id !== status.id && member.status !== "forgotten");
   const hidden = others.filter(({ address }) => isHidden(address));
@@ -72,18 +73,18 @@ function confirmCutOff(context: CommandContext, { status, yes }: { status: Statu
       "it, they are cut off from other networks. " +
       "If you have opened the firewall for one of them, restart that server first, so that it accepts connections",
   );
-  if (declines("Stop it anyway?", { yes })) throw new LocalError("Nothing was stopped");
+  assertConsent("Stop it anyway?", { yes, refusal: "Nothing was stopped, as hidden servers would be cut off" });
 }
 
 async function leave(context: CommandContext, { client, yes }: { client: RingClient; yes: boolean }): Promise<Outcome> {
   const { id, members } = await client.status();
-  const others = members.filter((member) => member.id !== id);
+  const others = members.filter((member) => member.id !== id && member.status !== "forgotten");
   if (others.length > 0 && !others.some(isLive)) {
     context.warn(
       `All other servers are off: ${others.map(nameOf).join(", ")}. The newest files may be only on this server. ` +
         "To keep them available, start another server before this one leaves",
     );
-    if (declines("Stop it anyway?", { yes })) throw new LocalError("Nothing was stopped");
+    assertConsent("Stop it anyway?", { yes, refusal: "Nothing was stopped, as no other server runs" });
   } else if (yes && others.length > 0 && !others.some(({ status }) => status === "alive")) {
     context.warn(
       "The other servers are full, or still fetching files. Keep the data folder: it may have the only copies",

@@ -3,7 +3,6 @@ import type { EmptyOptions } from "../../client/trash.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { type PurgedName, sizesOfPurged } from "../../protocol/wire/trash_messages.ts";
 import { countText } from "../../runtime/counts.ts";
-import { mayAsk } from "../../runtime/question.ts";
 import { namesText, sizeText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { confirmDeletion } from "../files/delete.ts";
@@ -12,7 +11,7 @@ import type { PurgeOptions } from "../history/purge.ts";
 import { deletedJson } from "./list_deleted.ts";
 import { findPlace, readTrash } from "./read_trash.ts";
 
-/** Purges a deleted file. Asks before it purges those of a folder, and at a terminal several of one name. */
+/** Purges a deleted file. Asks before it purges those of a folder, or several of one name. */
 export async function purgeDeleted(context: CommandContext, { name, yes, dryRun }: PurgeOptions): Promise<Outcome> {
   context.beginCommand(`purge ${name} --deleted`);
   const prefix = await context.askPast((client) => findPlace(client, name));
@@ -23,7 +22,7 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
   if (upTo !== undefined && !dryRun) {
     const names = result.purged.filter(({ isEarlier }) => !isEarlier).map(({ name }) => name);
     const count = result.purged.flatMap(sizesOfPurged).length;
-    if (!yes && (prefix === "" || prefix.endsWith("/") || (count > names.length && mayAsk()))) {
+    if (!yes && (prefix === "" || prefix.endsWith("/") || count > names.length)) {
       confirmDeletion(`${countDeleted(count)}${namesText(names)} with all older versions, permanently`, "purged");
     }
     result = await emptyAll(context, { prefix, upTo, totalFiles: result.purged.length });

@@ -56,11 +56,13 @@ export async function restoreDeleted(
   const json = { name, skipped, others: others.map(deletedJson) };
   // A database and its logs come back together, or not at all.
   const mode = steps.some(({ item }) => isLog(item)) ? "whole" : "together";
-  const hasKey = (await context.connectOptions()).secret?.user !== undefined;
-  const skipsRefused = mode === "together" && !hasKey;
-  if (dryRun) return await printSteps(context, { steps, json, opensNew: true, skipsRefused });
-  if (hasKey) throw new RingError("forbidden", `Cannot restore ${quoteText(name)} with a key: use ${wayOfKeys}`);
-  if (mayAsk({ yes })) {
+  const { secret } = await context.connectOptions();
+  if (secret?.user !== undefined) {
+    throw new RingError("forbidden", `Cannot restore ${quoteText(name)} with a key: use ${wayOfKeys}`);
+  }
+  if (dryRun) return await printSteps(context, { steps, json, opensNew: true, skipsRefused: mode === "together" });
+  // Without a secret, no file is private, and everybody can restore it: a refusal would guard nothing.
+  if (secret === undefined ? mayAsk({ yes }) : !yes) {
     const { refusal, opened, added } = await judge(context, possibleSteps(steps), { mode: "together", status });
     const shown = mergeFiles(opened, added);
     if (refusal !== undefined) confirmPublic(`${refusal}. Any other files come back, also into public folders`);

@@ -77,6 +77,8 @@ const readGain = objectOf({ count: readCount, names: listOf(readName, gainedName
 export const judgeAnswers = {
   JUDGE: objectOf({ status: oneOf([200]) }, {
     refusal: readError,
+    /** Whether the ring refuses the change only for now, as with the status 503. Older servers leave it out. */
+    isTemporary: readTrue,
     ...effects,
     /** Also present with a refusal, as a command may leave out the refused files. */
     gains: listOf(readGain, gainsMax),

@@ -301,6 +301,7 @@ testWithoutSite(
       await assertRejects(() => ada.type("undo"), Error, "Nothing was undone");
       assertEquals(terminal.questions.length, 1);
     }
+    await assertRejects(() => ada.type("undo"), Error, "add --yes to do it, or run `ring undo");
     await ada.type("undo --yes");
     await assertRejects(() => ada.type("undo"), Error, "no command from this machine (ada)");
     assertEquals(await owner.names(), ["ben.txt", "owner.txt", "snapshot"]);

@@ -19,7 +19,7 @@ function testWithSite(name: string, body: (owner: Owner) => Promise<void>): void
   });
 }
 
-testWithSite("each dry run foresees a refusal, exits with 0, and stores nothing", async (owner) => {
+testWithSite("each dry run foresees a refusal, exits with 1, and stores nothing", async (owner) => {
   const { json: { id } } = await owner.run("sync ~/site/ --preview");
   await fill(owner, { "www/old/_headers": rules, "www/old/a.txt": "old" });
   await fill(owner, { "www/members/_headers": rules.replace("/*", "/a.txt") });
@@ -49,7 +49,7 @@ testWithSite("each dry run foresees a refusal, exits with 0, and stores nothing"
     const { exitCode, output, json } = await owner.run(`${line} --dry-run`);
     assertStringIncludes(`${json.refusal}`, reason, line);
     assertStringIncludes(output, `The ring would refuse this. ${json.refusal}`);
-    assertEquals(exitCode, 0);
+    assertEquals(exitCode, 1, line);
   }
   assertEquals((await owner.context().status()).digest, digest);
   assertEquals(await owner.context().ask((client) => client.keep("a", hash("sha256", typo))), undefined);
@@ -120,7 +120,7 @@ testWithSite("an undo or a restore says that an older password works again", asy
   for (const line of ["undo", `restore www/ --at ${earlier}`, "restore www/ --from ~/backup/"]) {
     await owner.run("sync ~/site/");
     assertStringIncludes((await owner.run(`${line} --dry-run`)).output, "would change the passwords of 1 file");
-    assertStringIncludes((await owner.run(line)).output, 'work again for 1 file: "www/members/a.txt"');
+    assertStringIncludes((await owner.run(`${line} --yes`)).output, 'work again for 1 file: "www/members/a.txt"');
   }
   const { json: { undo } } = await owner.run("sync ~/site/");
   assertEquals(JSON.parse((await atPage(owner, `POST /_ring/undo?id=${undo}`)).text).otherPasswords, 1);
@@ -136,7 +136,7 @@ testWithSite("a deploy does not let an inner folder fall back to the passwords a
   assertStringIncludes(output, '"www/members/board/b.txt" would lose its password');
 });
 
-testWithSite("a deploy without a start page asks at a terminal, and warns a script", async (owner) => {
+testWithSite("a deploy without a start page asks at a terminal, and refuses a script", async (owner) => {
   owner.save({ "Holiday/a.jpg": "photo", "Part/members/a.txt": "new" });
   {
     using terminal = useTerminal(false);
@@ -147,16 +147,18 @@ testWithSite("a deploy without a start page asks at a terminal, and warns a scri
     assertStringIncludes(terminal.questions.join(), 'let everybody read 1 file: "www/a.jpg"');
   }
   assertEquals((await owner.run("sync ~/Holiday/ --dry-run")).json.opened, ["www/a.jpg"]);
+  await assertRejects(() => owner.run("sync ~/Holiday/"), Error, "add --yes to do it, or --to www/");
   assertEquals(await statusesOf(owner, "/a.jpg"), [404]);
-  assertStringIncludes((await owner.run("sync ~/Holiday/ --quiet")).output, "Everybody can now read 1 file");
+  assertStringIncludes((await owner.run("sync ~/Holiday/ --quiet --yes")).output, "Everybody can now read 1 file");
   owner.save({ "Holiday/b.jpg": "another photo" });
   assert(!(await owner.run("sync ~/Holiday/")).output.includes("Everybody"));
 });
 
-testAsOwner("the first deploy warns if it has no start page", async (owner) => {
+testAsOwner("the first deploy needs --yes if it has no start page, and warns then", async (owner) => {
   owner.save({ "Holiday/a.jpg": "photo" });
+  await assertRejects(() => owner.run("sync ~/Holiday/"), Error, "has no index.html");
   assertStringIncludes(
-    (await owner.run("sync ~/Holiday/")).output,
+    (await owner.run("sync ~/Holiday/ --yes")).output,
     "has no index.html, but was deployed to the public site",
   );
 });

@@ -176,17 +176,21 @@ testWithoutSite("a backup keeps its files if the ring has lost most of them", as
   await assertRejects(() => owner.run("backup ~/b"), Error, "it has 3 files, and the ring only 0");
 });
 
-testWithoutSite("a restore names newer files, and asks only at a terminal whether to replace them", async (owner) => {
+testWithoutSite("a restore names newer files, asks whether to replace them, and refuses a script", async (owner) => {
   const put = (name: string, body: string) => owner.send({ method: "PUT", target: `/${name}`, body });
   for (const name of ["changed", "deleted", "touched"]) await put(name, "old");
   await owner.run("backup ~/b");
+  await put("changed", "new");
+  await owner.send({ method: "DELETE", target: "/deleted" });
+  await assertRejects(() => owner.run("restore / --from ~/b"), Error, "would replace 1 newer file; add --yes");
+  assertEquals(await owner.names(), ["changed", "touched"]);
   for (
     const [flags, isTerminal, answer, expected] of [
       [" --dry-run", true, undefined, "new"],
       ["", true, false, "new"],
       ["", true, true, "old"],
       [" --yes", true, undefined, "old"],
-      ["", false, undefined, "old"],
+      [" --yes", false, undefined, "old"],
     ] as const
   ) {
     await put("changed", "new");

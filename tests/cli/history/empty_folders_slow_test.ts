@@ -147,7 +147,7 @@ testAsOwner("a key moves the files of one of its folders into another", async (o
 
 testAsOwner("a move that the ring refuses leaves its empty folders where they are", async (owner) => {
   owner.save({ "www/_headers": "/members/*\n  Basic-Auth: ada:a-long-password\n", "www/members/a.html": "a" });
-  await owner.run("sync ~/www/");
+  await owner.run("sync ~/www/ --to www/");
   await click(owner, "MKCOL www/members/empty/");
   await say(owner, "move www/members/ www/open/");
   assertEquals([await owner.names(), await folders(owner)], [["www/_headers", "www/members/a.html"], [

@@ -28,7 +28,7 @@ testWithoutSite("a restore keeps the new name of a file if the old one cannot co
   assertEquals(await owner.names(), ["b", "d/new/a"]);
 }, { server: { bytesMax: 20_400 } });
 
-testWithoutSite("a restore names the mirrored folders that it was not given, and asks at a terminal", async (owner) => {
+testWithoutSite("a restore names the mirrored folders that it was not given, and asks first", async (owner) => {
   owner.save({ "site/index.html": "good", "laptop/thesis.txt": "yesterday" });
   await owner.run("sync ~/site/");
   await owner.mirrorOnce("~/laptop --private --to Documents/");
@@ -50,7 +50,8 @@ testWithoutSite("a restore names the mirrored folders that it was not given, and
     assertEquals(terminal.questions.length, 1);
   }
   using _ = replaceMethod(Deno.stdin, "isTerminal", () => () => false);
-  assertMatch((await owner.run(`restore / --at ${at}`)).output, warning);
+  await assertRejects(() => owner.run(`restore / --at ${at}`), Error, "mirrored folders; add --yes");
+  assertMatch((await owner.run(`restore / --at ${at} --yes`)).output, warning);
   assertEquals(await owner.names(), ["Documents/thesis.txt", "index.html"]);
 });
 

@@ -80,7 +80,7 @@ for (const [before, command, expected] of cases) {
     const time = await put(owner, { "album/cake": "cake", "album/passport": "passport", "tax/a": "a" });
     owner.save({ "tax/a": "a", "album/cake": "cake" });
     await type(owner, before);
-    for (const flags of ["--dry-run", ""]) {
+    for (const flags of ["--dry-run", /^(restore|undo)/.test(command) ? "--yes" : ""]) {
       const { json, output } = await owner.run(`${command.replace("THEN", time)} ${flags}`.trim());
       assertEquals(textOf(Object(json).gains), expected, output);
       assertEquals(/^The (guests|key).* (could then|can now) read/m.test(output), expected !== "", output);
@@ -127,7 +127,7 @@ testAsOwner("a key learns only that guests see its files, and nothing about othe
   const { text } = await askPage(owner, "POST undelete?name=album/&dry-run", password);
   assertEquals(JSON.parse(text).gains, [{ count: 2, names: ["album/passport", "album/cake"], deletedBefore: 1 }]);
   owner.logIn(password);
-  assertMatch((await owner.run("restore album/ --deleted --dry-run")).output, /would refuse this/);
+  await assertRejects(() => owner.run("restore album/ --deleted --dry-run"), Error, "with a key");
   const probe = [{ name: "tax/c", sha256: "0".repeat(64), size: 1 }, { name: "album/cake", moved: true }] as const;
   assertEquals(await owner.context().ask((client) => client.judge(probe, { onlyGains: true })), {});
 });

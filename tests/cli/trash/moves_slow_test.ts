@@ -118,7 +118,7 @@ testAsOwner("a restore says that a version from a private folder gets into the s
   await put(owner, { "d/a": "final" });
   await owner.run("move d/a www/a");
   assertStringIncludes((await owner.run(`restore www/a --at ${time} --dry-run`)).output, "Everybody could then read");
-  assertStringIncludes((await owner.run(`restore www/a --at ${time}`)).output, "That version was private");
+  assertStringIncludes((await owner.run(`restore www/a --at ${time} --yes`)).output, "That version was private");
 });
 
 testAsOwner("a restore names the links that show a file only since its move", async (owner) => {
@@ -126,7 +126,7 @@ testAsOwner("a restore names the links that show a file only since its move", as
   await owner.run("key add oma --link --read family/");
   await put(owner, { "d/a": "final", "family/b": "final" });
   for (const line of ["move d/a family/a", "move family/b family/c"]) await owner.run(line);
-  assertStringIncludes((await owner.run(`restore family/a --at ${time}`)).output, 'link "oma" can now read');
+  assertStringIncludes((await owner.run(`restore family/a --at ${time} --yes`)).output, 'link "oma" can now read');
   assertEquals((await owner.run(`restore family/c --at ${time}`)).output.includes("oma"), false);
 });
 

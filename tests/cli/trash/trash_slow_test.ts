@@ -34,7 +34,7 @@ for (const onDisk of [false, true]) {
     assertEquals(Math.round((Date.parse(until) - Date.parse(deleted)) / 86_400_000), 30);
     const before = await contents(owner);
     assertStringIncludes((await owner.run("restore d/ --deleted --dry-run")).output, "2 files to restore");
-    await owner.run("restore d/ --deleted");
+    await owner.run("restore d/ --deleted --yes");
     assertEquals(await contents(owner), { ...before, "d/a": "22", "d/é/c": "" });
     await owner.run("undo");
     assertEquals(await contents(owner), before);
@@ -85,7 +85,7 @@ testWithoutSite("--at limits a restore to the files that were deleted since", as
   await owner.run("delete d/a");
   const time = await put(owner, { "d/c": "c" });
   await owner.run("delete d/b");
-  await owner.run(`restore d/ --deleted --at ${time}`);
+  await owner.run(`restore d/ --deleted --at ${time} --yes`);
   assertEquals(await owner.names(), ["d/b", "d/c"]);
 });
 
@@ -96,7 +96,7 @@ testWithoutSite("a log is in the bin only with the deleted database that it belo
   for (const names of ["live.db-wal a.db-wal", "a.db travel-journal"]) await owner.run(`delete ${names}`);
   assertEquals(await bin(owner), ["a.db", "a.db-wal", "travel-journal"]);
   await assertRejects(() => owner.run("restore live.db-wal --deleted"), Error, "only with its deleted database");
-  await owner.run("restore a.db --deleted");
+  await owner.run("restore a.db --deleted --yes");
   assertEquals(await owner.names(), ["a.db", "a.db-wal", "live.db", "travel"]);
   await owner.run("delete a.db");
   await put(owner, { "a.db-wal": "later rows" });
@@ -107,8 +107,8 @@ testWithoutSite("rule files and compressed twins come back with their whole fold
   const names = ["d/.ringignore", "d/a.css.gz", "d/b.tar.gz", "d/sub/_headers", "d/sub/x", "d/sub/x.br"];
   await put(owner, Object.fromEntries([...names, "d/a.css"].map((name) => [name, "#"])));
   await owner.run(`delete ${names.join(" ")}`);
-  assertEquals((await owner.run("restore d/ --deleted")).json.skipped, names.slice(0, 2));
-  await owner.run("restore d/.ringignore --deleted");
+  assertEquals((await owner.run("restore d/ --deleted --yes")).json.skipped, names.slice(0, 2));
+  await owner.run("restore d/.ringignore --deleted --yes");
   assertEquals(await bin(owner), ["d/a.css.gz"]);
 });
 
@@ -130,7 +130,7 @@ testAsOwner("a restore into a shared folder names the links that show the files"
   await owner.run("key add inbox --link --add-to e/");
   assertEquals((await owner.run("restore e/ --deleted")).output.includes("link"), false);
   for (const line of ["restore d/ --deleted", `restore d/unwanted --at ${time}`, "undo"]) {
-    assertStringIncludes((await owner.run(line)).output, 'The guests of the link "oma" can now read');
+    assertStringIncludes((await owner.run(`${line} --yes`)).output, 'The guests of the link "oma" can now read');
     await owner.run("delete d/unwanted");
   }
 });
@@ -173,14 +173,14 @@ testWithoutSite("a key has the bin of the folders that it may write, and cannot 
 testWithoutSite("a deleted file is in the bin again when a later file has left its name", async (owner) => {
   await put(owner, { "scan": "receipt", "letter": "letter" });
   await owner.run("delete scan letter");
-  await owner.run("restore letter --deleted");
+  await owner.run("restore letter --deleted --yes");
   await put(owner, { "scan": "contract" });
   assertEquals(await bin(owner), []);
   for (const line of ["move scan rent", "move letter sent"]) await owner.run(line);
   assertEquals(await bin(owner), ["scan"]);
   // The name also has the past of a live file.
   await owner.run("purge / --deleted --yes");
-  await owner.run("restore / --deleted");
+  await owner.run("restore / --deleted --yes");
   assertEquals(await contents(owner), { scan: "receipt", rent: "contract", sent: "letter" });
 });
 

@@ -34,6 +34,8 @@ const events = {
   loseLog: { weight: 2, run: (album) => album.restartSecond({ losesLog: true }) },
   leave: { weight: 2, run: (album) => album.leave() },
   forget: { weight: 1, run: (album) => album.forget() },
+  /** The first server gets photos while the second is off, and leaves. The second returns, and forgets it. */
+  unseen: { weight: 1, run: (album) => album.loseUnseen() },
   dismiss: { weight: 1, run: (album) => album.dismiss() },
 } satisfies Record<string, { weight: number; run: (album: Album) => Promise<void> }>;
 
@@ -65,6 +67,7 @@ export const onlyCopies: StepKind<OnlyCopies> = {
         for (const name of names) {
           actor.say(`# ${name}`);
           await events[name].run(album);
+          if (album.isOver) break;
           await album.check();
           if (Object.values(album.findings).flat().length > 0) break;
         }
@@ -77,6 +80,8 @@ export const onlyCopies: StepKind<OnlyCopies> = {
 /** The two servers, and the model. */
 class Album implements Disposable {
   readonly findings: Record<"partialLists" | "silentLeaves", string[]> = { partialLists: [], silentLeaves: [] };
+  /** Whether the second server lacks photos of which it cannot know. The model ends there. */
+  isOver = false;
   readonly #actor: Actor;
   readonly #first: Server;
   readonly #second: Server;
@@ -88,6 +93,8 @@ class Album implements Disposable {
   #stall: Shortage | undefined;
   #knowsNames = true;
   #isForgotten = false;
+  /** Whether the second server has started since it has last met the first one. */
+  #isUnsure = false;
   /** Whether the owner has dismissed the problem since the first server has stopped. */
   #isDismissed = false;
 
@@ -137,6 +144,7 @@ class Album implements Disposable {
     if (losesLog) ifFound(() => Deno.removeSync(`${this.#second.directory}/due.private`));
     this.#knowsNames &&= !losesLog || this.#first.isRunning;
     await this.#second.start();
+    this.#isUnsure = !this.#first.isRunning;
     await passTime(pausesMs.compare);
   }
 
@@ -155,11 +163,29 @@ class Album implements Disposable {
 
   async forget(): Promise<void> {
     if (this.#first.isRunning || this.#isForgotten) return;
-    const { isOk, text } = await this.#run(this.#second, ["forget", this.#first.address]);
+    const { isOk, text, neededYes = false } = await this.#run(this.#second, ["forget", this.#first.address]);
     const lacking = this.#lackingCount;
     this.#isForgotten = true;
-    if (isOk && text.includes("only on") === (lacking > 0)) return;
+    const isCounted = /About \d+ file/.test(text);
+    if (isOk && isCounted === (lacking > 0) && neededYes === (lacking > 0 || this.#isUnsure)) return;
     this.findings.silentLeaves.push(`${lacking} photos have one copy, and ring forget says: ${text}`);
+  }
+
+  /** Neither command may go on in a script. */
+  async loseUnseen(): Promise<void> {
+    if (!this.#first.isRunning) return;
+    this.isOver = true;
+    await this.#second.stop();
+    await passTime(pausesMs.death);
+    await this.addPhotos();
+    const left = await this.#run(this.#first, ["leave"]);
+    await this.#first.stop();
+    await this.#second.start();
+    await passTime(pausesMs.retry);
+    const forgotten = await this.#run(this.#second, ["forget", this.#first.address]);
+    for (const { command, neededYes } of [left, forgotten]) {
+      if (!neededYes) this.findings.silentLeaves.push(`ring ${command} needs no --yes, and photos have one copy`);
+    }
   }
 
   async dismiss(): Promise<void> {
@@ -214,6 +240,7 @@ class Album implements Disposable {
   #noteContact(): void {
     if (!this.#first.isRunning || !this.#second.isRunning) return;
     this.#knowsNames = true;
+    this.#isUnsure = false;
     if (this.#stall === undefined) this.#storedCount = Math.min(this.#room, this.#photos.length);
   }
 

@@ -77,6 +77,7 @@ export const undelete: StepKind<InTrash> = {
     if (setup.hasLittleRoom && ring.live.length > 1) return undefined;
     return {
       writes,
+      isFromTrash: true,
       mustSucceed: !findObstacle(writes, { scene, places: [place] }),
       run: () =>
         via === "cli"

@@ -28,7 +28,7 @@ async function undoWithoutRules(owner: Owner, line: string): Promise<string> {
   return run(owner, "delete b/staff/_headers", `undo ${id} --yes`);
 }
 
-const restore = "restore b/staff/pay --deleted";
+const restore = "restore b/staff/pay --deleted --yes";
 const overDav = (line: string) => async (owner: Owner) =>
   (await atPage(owner, line, { headers: { Destination: "/b/pay" } })).text;
 
@@ -80,7 +80,7 @@ testAsOwner("a refused restore names the _headers that can consent", async (owne
 testAsOwner("the site's _headers consents for its own folder, and for passwords from outside", async (owner) => {
   await prepare(owner, ruleFor("/*") + consentFor("/b/*") + consentFor("/pay"));
   await fill(owner, { "_headers": ruleFor("/b/old"), "b/old": "old", "www/plan": "plan" });
-  await run(owner, "delete b/old", "delete _headers", "restore b/old --deleted");
+  await run(owner, "delete b/old", "delete _headers", "restore b/old --deleted --yes");
   await run(owner, "move b/staff/pay www/pay", "move www/plan b/plan");
   assertEquals(await statusesOf(owner, "/b/old", "/pay", "/b/plan"), [200, 200, 200]);
 });
@@ -107,9 +107,9 @@ testAsOwner("a deleted file of another public folder does not come back without 
     "b/staff/pay": "1",
   });
   await run(owner, "public b/", "delete b/staff/pay", "delete www/_headers");
-  assertStringIncludes(await run(owner, "restore b/staff/pay --deleted"), lost);
+  assertStringIncludes(await run(owner, "restore b/staff/pay --deleted --yes"), lost);
   assertEquals(await statusesOf(owner, "/b/staff/pay"), [404]);
   await fill(owner, { "www/_headers": consentFor("/b/staff/*") });
-  await run(owner, "restore b/staff/pay --deleted");
+  await run(owner, "restore b/staff/pay --deleted --yes");
   assertEquals(await statusesOf(owner, "/b/staff/pay"), [200]);
 });

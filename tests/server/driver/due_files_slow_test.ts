@@ -141,7 +141,7 @@ testAsOwner("`ring forget` ends a due file that is new, and brings no replaced o
   owner.save({ "site/film.mp4": film, "site/hall.jpg": `${film}.` });
   await owner.run("sync ~/site/");
   await leaveAlone(owner);
-  await owner.run(`forget ${owner.ring.server().address}`);
+  await owner.run(`forget ${owner.ring.server().address} --yes`);
   await untilStatus(second, ["/film.mp4", 404]);
   assertEquals(await statuses(await restart(owner), "/film.mp4", "/hall.jpg"), [404, 503]);
 }, options);

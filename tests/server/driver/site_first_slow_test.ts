@@ -104,7 +104,7 @@ const lacking = { ...site, "/hall.jpg": 503, "/missing": 503, "/_ring/serving": 
 
 const remedies = {
   "the other is back": startFirstAgain,
-  "the other is forgotten": (owner) => owner.run(`forget ${owner.ring.server().address}`),
+  "the other is forgotten": (owner) => owner.run(`forget ${owner.ring.server().address} --yes`),
   "the site is deployed again": (owner) => owner.run("sync ~/site/"),
   "a deploy finds that it has the site by now": async (owner) => {
     await owner.run("put ~/site/hall.jpg --as www/hall.jpg");

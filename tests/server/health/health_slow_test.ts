@@ -164,7 +164,7 @@ testWithServers("a server that was stopped is a problem until it is forgotten", 
   await servers.stop("a");
   await servers.start("a");
   assertEquals((await servers.until("left"))[0]?.since, problem?.since);
-  await owner.run(`forget ${problem?.server}`);
+  await owner.run(`forget ${problem?.server} --yes`);
   await servers.until();
 });
 

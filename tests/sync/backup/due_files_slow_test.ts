@@ -22,7 +22,7 @@ testAtSmallServer("a backup keeps its copy of a due file, which can be restored,
   const { exitCode, output } = await owner.run("backup ~/backup");
   assertEquals(exitCode, 1, output);
   assertMatch(output, /"docs\/a.txt": no live server[^]*2 new or changed .* 0 unchanged, 1 missing/);
-  const restore = await owner.run("restore / --from ~/backup");
+  const restore = await owner.run("restore / --from ~/backup --yes");
   assertEquals(restore.exitCode, 0, restore.output);
   assertEquals(await readDocs(owner), ["older", "stored"]);
 });

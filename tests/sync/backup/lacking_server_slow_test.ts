@@ -121,7 +121,7 @@ testWithServers(
     assertMatch((await owner.run("status")).output, /^backup .*failed .*: its server lacked about 1 file$/m);
     await servers.stop("full");
     await servers.start("full");
-    await owner.run(`forget ${address}`);
+    await owner.run(`forget ${address} --yes`);
     await owner.run("gc");
     await owner.run("backup ~/b --keep 1");
     assertEquals(await textsIn(owner, "b"), { large, changed: "2", same: "1" });
@@ -165,7 +165,7 @@ testWithServers(
     await servers.start("new");
     await owner.run("delete b");
     assertMatch((await owner.run("backup ~/b")).output, /^\S+ has not caught up with .*\n.*1 deleted, 1 unchanged\n$/);
-    await owner.run(`forget ${address}`);
+    await owner.run(`forget ${address} --yes`);
     assertMatch((await owner.run("backup ~/b")).output, /^\S+: 0 new/);
   },
 );

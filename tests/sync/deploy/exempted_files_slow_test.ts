@@ -10,14 +10,14 @@ const rules = ruleFor("/*") + openFor("/b/*");
 
 async function prepare(owner: Owner, texts: Record<string, string> = {}): Promise<void> {
   owner.save({ "site/index.html": "club", "site/_headers": rules, ...texts });
-  for (const line of ["public b/ café/", "sync ~/site/"]) await owner.run(line);
+  for (const line of ["public b/ café/", "sync ~/site/ --yes"]) await owner.run(line);
 }
 
 async function previewOf(owner: Owner): Promise<string> {
   return `${(await owner.run("sync ~/site/ --preview")).json.id}`;
 }
 
-testAsOwner("a script names each new file of the site that an exemption opens, and goes on", async (owner) => {
+testAsOwner("a script needs --yes for the files of the site that an exemption opens, and names them", async (owner) => {
   await prepare(owner);
   const play = async (name: string, ...lines: readonly string[]) => {
     owner.save({ [`site/${name}`]: name });
@@ -27,11 +27,16 @@ testAsOwner("a script names each new file of the site that an exemption opens, a
     }
     assertEquals(await statusesOf(owner, `/${name}`, "/"), [200, 401]);
   };
-  await play("b.html", "sync ~/site/ --dry-run", "sync ~/site/ --preview", "sync ~/site/ --quiet");
-  await play("b/1", "publish ID --dry-run", "publish ID");
+  owner.save({ "site/b.html": "" });
+  for (const line of ["sync ~/site/", `publish ${await previewOf(owner)}`]) {
+    await assertRejects(() => owner.run(line), Error, "would lose their password; add --yes");
+  }
+  assertEquals((await owner.names()).includes("www/b.html"), false);
+  await play("b.html", "sync ~/site/ --dry-run", "sync ~/site/ --preview", "sync ~/site/ --quiet --yes");
+  await play("b/1", "publish ID --dry-run", "publish ID --yes");
   await play("b/2", "put ~/site/b/ --to www/b/");
   using terminal = useTerminal(false);
-  await play("b/3", "sync ~/site/ --json");
+  await play("b/3", "sync ~/site/ --json --yes");
   owner.logIn(await owner.addKey({ name: "ci", read: [], write: ["www/b/"] }));
   await play("b/4", "sync ~/site/b/ --to www/b/ --yes");
   assertEquals(terminal.questions, []);

@@ -35,7 +35,7 @@ testAsOwner("a deploy spares the folder of a mirror that has uploaded nothing", 
 
 testAsOwner("a deploy of the site asks for no marks when it removes a password", async (owner) => {
   owner.save({ "site/_headers": "/docs/*\n  Basic-Auth: ada:wonder\n", "manual/a.html": "" });
-  await owner.run("sync ~/site/");
+  await owner.run("sync ~/site/ --to www/");
   await owner.run("sync ~/manual/ --to www/docs/");
   owner.save({ "site/_headers": "/docs/*\n  ! Basic-Auth\n" });
   const { exitCode, json } = await owner.run("sync ~/site/");

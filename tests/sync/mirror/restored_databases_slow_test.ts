@@ -12,7 +12,7 @@ for (const login of ["the secret", "the key of a folder"]) {
     openAndAdd(owner, ".", { row: "mistake" }).close();
     Deno.copyFileSync(owner.path("x.db"), owner.path("a/x.db"));
     await owner.mirrorOnce("~/a --to d/");
-    await owner.run("restore d/x.db --from ~/backup");
+    await owner.run("restore d/x.db --from ~/backup --yes");
     if (login !== "the secret") owner.logIn(await owner.addKey({ name: "ben", read: [], write: ["d/"] }));
     await owner.mirrorOnce("~/a --to d/");
     assertEquals(rowsIn(owner, "a"), ["x.db: 1"]);
