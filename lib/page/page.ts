@@ -11,7 +11,7 @@ import { announce } from "./controls/announcer.ts";
 import { Circle } from "./servers/circle.ts";
 import { type Done, noteClock, takeLinkNews } from "./command.ts";
 import { startDropZone } from "./uploads/drop_zone.ts";
-import { chooseFiles, type NamedFile } from "./uploads/dropped.ts";
+import type { NamedFile } from "./uploads/dropped.ts";
 import { find, setAttributes, setText } from "./shared/element.ts";
 import { factsOf } from "./servers/facts.ts";
 import { FileList } from "./files/file_list.ts";
@@ -253,7 +253,7 @@ async function share(
 ): Promise<void> {
   const { openSharing } = await loadOwnerParts();
   // The status has the public folders, which decide about the addresses of files.
-  const onAccess = () => ring.loadStatus().then(() => files.load());
+  const onAccess = () => ring.loadStatus().then(() => Promise.all([files.load(), filePanel.showReaders()]));
   await openSharing(name, {
     isPrivate,
     site: ring.status?.site,
@@ -268,17 +268,17 @@ function addFiles(chosen: readonly NamedFile[], folder: string): Promise<void> {
 }
 
 async function beginUploads(chosen: readonly NamedFile[], folder: string): Promise<void> {
-  const { wanted, note } = chooseFiles(chosen);
   // The link may follow its folder while this waits.
   const place = link?.place;
   const exists = folder === files.folder && files.shown.length > 0 && files.past === undefined;
   // Returns to the present, because past files cannot be changed.
   history?.timeSlider.close();
+  let parts: Awaited<ReturnType<typeof loadOnDemand>> | void;
+  while (!(parts = await loadOnDemand().catch(waitForLine)));
+  const { wanted, note } = parts.chooseFiles(chosen);
   if (wanted.length === 0 && note !== "") toast.show(note);
   // A browser that is refused during an upload sends the rest of the file before it reads the answer.
   if (wanted.length === 0 || !await mayWrite()) return;
-  let parts: Awaited<ReturnType<typeof loadOnDemand>> | void;
-  while (!(parts = await loadOnDemand().catch(waitForLine)));
   // The page may have no status yet, or that of a visitor from before the login.
   while (ring.status === undefined || ring.status.needsLogin) {
     await ring.loadStatus();

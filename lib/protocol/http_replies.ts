@@ -31,7 +31,7 @@ type Content = Pick<FileRecord, "size" | "sha256" | "contentType">;
 
 /** The replies, by their paths below `/_ring/`. */
 export interface Replies {
-  "access": { folder: string; withPrivateFlag?: readonly string[]; secrets?: readonly string[] };
+  "access": { folder: string; withPrivateFlag?: readonly string[] };
   "access.json": AccessList;
   "deleted.json": Part<Record<"files" | "others", readonly Deleted[]>> & Maybe<{ earlier: string }>;
   "empty": Part<{ purged: number; skipped: readonly string[] }>;

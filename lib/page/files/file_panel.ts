@@ -31,6 +31,7 @@ export class FilePanel {
   /** The older version that is shown. */
   #seen: Version | undefined;
   #versionsPlace = element("div");
+  #readers = element("dd");
   #shown = "";
 
   constructor(
@@ -77,6 +78,7 @@ export class FilePanel {
     const name = this.#name;
     const { status } = this.#ring;
     const title = lastPart(name);
+    this.#readers = element("dd");
     this.#panel.open({
       title,
       closeTo: fileRoute(this.#files.folder),
@@ -88,6 +90,15 @@ export class FilePanel {
       ],
     });
     this.#showVersions();
+    this.showReaders();
+  }
+
+  /** Asks the server who can read the file. */
+  async showReaders(): Promise<void> {
+    const [name, readers] = [this.#name, this.#readers];
+    if (!readers.isConnected) return;
+    const parts = await loadOnDemand().catch(() => undefined);
+    readers.textContent = await parts?.describeReaders(name) ?? "Unknown";
   }
 
   #showVersions(): void {
@@ -135,13 +146,14 @@ export class FilePanel {
       ? this.#file ?? { size: undefined, modified: 0 }
       : { ...this.#seen, modified: Date.parse(this.#seen.written) };
     if (size === undefined) return [];
-    return [
-      facts([
-        ["Size", formatSize(size)],
-        ["Changed", formatMoment(modified)],
-        ["Type", describeKind({ name: this.#name, contentType })],
-      ]),
-    ];
+    const list = facts([
+      ["Size", formatSize(size)],
+      ["Changed", formatMoment(modified)],
+      ["Type", describeKind({ name: this.#name, contentType })],
+    ]);
+    // Visitors read no older versions.
+    if (this.#ring.hasLogin && this.#seen === undefined) list.append(element("dt", {}, "Readers"), this.#readers);
+    return [list];
   }
 
   #buttons(file: Entry): HTMLDivElement {

@@ -449,7 +449,7 @@ function accessLine(place: string, onChange: () => Promise<void>) {
         ? "It is private: only people with a link or a login can read it."
         : hasPassword
         ? passwordText
-        : "It is public now: everybody who knows the address of a file can read it.",
+        : "It is public now: everybody can read it without a link, and strangers may be able to list the names.",
     );
   };
   if (isFile(place)) return { line: element("p", {}, said), show };
@@ -463,12 +463,10 @@ function accessLine(place: string, onChange: () => Promise<void>) {
       input.checked = !input.checked;
       return setText(problem, answer.error);
     }
-    const { withPrivateFlag: [server] = [], secrets = [] } = answer.json;
+    const { withPrivateFlag: [server] = [] } = answer.json;
     const warning = `${server} was started with --private: its next start makes the ring private again.`;
-    const names = `${secrets.slice(0, 5).join(", ")}${secrets.length > 5 ? " and more" : ""}`;
-    const kept = `These may be secrets, and stay private: ${names}.`;
     const news = takeLinkNews().slice(". ".length);
-    setText(problem, [server && warning, names && kept, news && `${news}.`].filter(Boolean).join(" "));
+    setText(problem, [server && warning, news && `${news}.`].filter(Boolean).join(" "));
     await onChange();
   }
   const label = place === "" ? "Keep all files private" : "Keep this folder private";

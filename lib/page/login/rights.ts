@@ -74,7 +74,7 @@ export function mayChange({ rights }: OwnStatus | undefined = link?.status ?? {}
 
 /** Shows the controls for a folder that this user can use. */
 export function showRights(
-  { status = link?.status, hasSecret }: Ring,
+  { status = link?.status, hasSecret, hasLogin }: Ring,
   { folder, access, isEmpty }: { folder: string; access: string; isEmpty: boolean },
 ): void {
   const { rights, needsLogin, site } = status ?? {};
@@ -91,7 +91,7 @@ export function showRights(
   classList.toggle("adds", rights?.add.some((own) => folder.startsWith(own)) ?? false);
   classList.toggle("adding", isAdder(status));
   classList.toggle("owner", hasSecret === true && needsLogin !== true && rights === undefined);
-  setText(find("access", HTMLElement), access);
+  setText(find("access", HTMLElement), hasLogin ? access : "");
   find("partial-hint", HTMLElement).hidden = status?.isPartial !== true || needsLogin === true;
   const hint = find("site-hint", HTMLElement);
   hint.hidden = site === undefined || folder !== "" || isGuest(status);

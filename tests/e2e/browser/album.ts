@@ -17,11 +17,16 @@ export function chosenFile(name: string, content: string | Uint8Array) {
 
 /** Starts a server with the site folder `www/`, and these flags. */
 export function startAlbum(flags: readonly string[] = []) {
-  return startWithoutSite([...siteFlags, ...flags]);
+  return startWithSecret([...siteFlags, ...flags]);
 }
 
-/** Starts a server with only these flags, for the rules of rings that have no site folder. */
-export async function startWithoutSite(flags: readonly string[] = []) {
+/** Starts a server whose site is `/`. */
+export function startWithoutSite() {
+  return startWithSecret(["--site", "/"]);
+}
+
+/** Starts a server with a secret, and only these flags. */
+export async function startWithSecret(flags: readonly string[] = []) {
   await using resources = new AsyncDisposableStack();
   const machine = resources.use(await Machine.create());
   await saveSecret(machine);

@@ -15,7 +15,7 @@ Deno.test({
     const { stdout: secret } = await machine.run(["secret"]);
     await Deno.writeTextFile(machine.path("ring.secret"), secret, { mode: 0o600 });
     await Deno.writeTextFile(machine.path("a.html"), "<h1>a</h1>");
-    const server = await machine.startServer(["--secret-file", machine.path("ring.secret")]);
+    const server = await machine.startServer(["--secret-file", machine.path("ring.secret"), "--site", "/"]);
     const origin = pageOrigin(server);
     const browser = await openBrowser();
     await using watched = await WatchedPage.open(browser, `${origin}/_ring/`);

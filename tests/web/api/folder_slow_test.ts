@@ -1,5 +1,6 @@
 /** Folders and searches, as the page asks for them. */
 import { assert, assertEquals } from "@std/assert";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { needs } from "../../support/permission.ts";
 import { openSite } from "../open_site.ts";
 
@@ -144,5 +145,22 @@ Deno.test({
       assertEquals(await find("&limit=1"), ["a/Tax", "a/Tax"]);
       assertEquals(await find("&prefix=hidden/"), [undefined]);
     }
+  },
+});
+
+Deno.test({
+  name: "/_ring/folder.json?file= says who reads a file, and tells a visitor nothing about closed files",
+  ...needs("net"),
+  fn: async () => {
+    const secret = Secret.generate();
+    const files = { "a.txt": "1", "club/_headers": "/*\n  Basic-Auth: ada:secret\n", "club/b.txt": "2" };
+    await using site = await openSite({ secret: new Secret(secret) }, files);
+    const ask = async (file: string, headers = {}) => {
+      const { status, text } = await site.ask({ target: `/_ring/folder.json?file=${file}`, headers });
+      return status === 200 ? Object.keys(JSON.parse(text)).filter((key) => /^(is|has)/.test(key)).join() : status;
+    };
+    const [names, owner] = [[...Object.keys(files), "a", ""], { Authorization: `Bearer ${secret}` }];
+    assertEquals(await Promise.all(names.map((name) => ask(name, owner))), ["", "isPrivate", "hasPassword", 404, 404]);
+    assertEquals(await Promise.all(names.map((name) => ask(name))), ["", 404, 404, 404, 404]);
   },
 });
