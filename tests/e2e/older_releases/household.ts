@@ -92,10 +92,16 @@ export class Household {
   /** Starts a server of `program` on a data folder. The commands of the owner use the same program. */
   static async start(
     machine: Machine,
-    { data, program }: { readonly data: string; readonly program: readonly string[] },
+    { data, program, flags = [] }: {
+      readonly data: string;
+      readonly program: readonly string[];
+      readonly flags?: readonly string[];
+    },
   ): Promise<Household> {
-    const flags = ["--data", data, "--secret-file", "household/secret"];
-    return new Household(machine, await machine.startServer(flags, { program }), program);
+    const server = await machine.startServer(["--data", data, "--secret-file", "household/secret", ...flags], {
+      program,
+    });
+    return new Household(machine, server, program);
   }
 
   /** The flags with which a command of the owner reaches the server. */

@@ -7,6 +7,9 @@ import { programAt, type Release, releasesWithHousehold, testReleases, unpack } 
 
 const withHousehold = { only: releasesWithHousehold };
 
+/** A new ring for the backup of the household, whose site is `/`. */
+const emptyRing = { data: "empty", flags: ["--site", "/"] };
+
 testReleases(
   "every private file of a release stays private, and every public one public",
   async (machine, { release }) => {
@@ -17,9 +20,7 @@ testReleases(
     const again = await Household.start(machine, { data: "household/data", program });
     assertAnswers(await again.answers(notes), notes.opened);
     await again.goOn(notes);
-    const { continued } = notes;
-    const expected = release === "b001c4b7" ? withReturnedFileClosed(continued) : continued;
-    assertAnswers(await again.answers(notes), expected);
+    assertAnswers(await again.answers(notes), withReturnedFileClosed(notes.continued));
   },
   withHousehold,
 );
@@ -27,7 +28,7 @@ testReleases(
 testReleases(
   "a backup of a release is restored into a new ring with the same readers",
   async (machine, { release }) => {
-    const { home, notes } = await startHousehold(machine, { release, data: "empty" });
+    const { home, notes } = await startHousehold(machine, { release, ...emptyRing });
     await home.run("restore", "/", "--from", "household/backup");
     assertAnswers(await home.answers(notes), notes.restored);
   },
@@ -41,7 +42,7 @@ testReleases("a backup of a release is continued, and restored", async (machine,
   await home.put("photos/a.jpg");
   await home.run("backup", "household/backup");
   await home.server.stop("SIGKILL");
-  const empty = await Household.start(home.machine, { data: "empty", program: home.program });
+  const empty = await Household.start(home.machine, { ...emptyRing, program: home.program });
   await empty.run("restore", "/", "--from", "household/backup");
   assertAnswers(await empty.answers(notes), notes.restored);
 }, withHousehold);
@@ -68,17 +69,26 @@ testReleases("an incomplete copy of a release's mirror goes on from its state", 
 /** Starts today's server on the data of the household, or on another data folder. */
 async function startHousehold(
   machine: Machine,
-  { release, data = "household/data" }: { readonly release: Release; readonly data?: string },
+  { release, ...ring }: { readonly release: Release } & Partial<typeof emptyRing>,
 ): Promise<{ home: Household; notes: Notes }> {
   await unpack("household", { directory: machine.directory, release });
   const notes: Notes = JSON.parse(await Deno.readTextFile(machine.path("household/notes.json")));
   const program = await programAt(machine, notes.madeAt + 60_000);
-  return { home: await Household.start(machine, { data, program }), notes };
+  const home = await Household.start(machine, { data: "household/data", ...ring, program });
+  const [opened, continued] = [withoutPastOfKey(notes.opened, notes), withoutPastOfKey(notes.continued, notes)];
+  return { home, notes: { ...notes, opened, continued } };
+}
+
+/** A key no longer reads the versions that had ended before it was made. */
+function withoutPastOfKey(answers: Answers, { before }: Notes): Answers {
+  const questions = ["old/diary.txt", "members/gone.txt"].map((name) => `GET /_ring/at/${before}/${name}`);
+  const hidden = questions.map((question) => [question, { ...answers[question], "key bob": 404 }]);
+  return { ...answers, ...Object.fromEntries(hidden) };
 }
 
 /**
- * The one difference from b001c4b7: a file that it has moved out of `members/` stays private when it is moved back.
- * Its record does not say which password it had, and a guess could open it to another one.
+ * A file that a release has moved out of `members/` has a private mark, and keeps it when it is moved back: only
+ * `ring public` ends a mark.
  */
 function withReturnedFileClosed(answers: Answers): Answers {
   const forPassword = (question: string, answer: string | number) => ({

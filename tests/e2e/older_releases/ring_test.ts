@@ -25,7 +25,9 @@ for (
     const secret = hasSecret ? await makeSecret(machine, program.then) : [];
     const servers: ServerProcess[] = [];
     for (const release of releases) {
-      const previous = servers.length === 0 ? [] : ["--prev-port", `${4042 + servers.length}`];
+      const previous = servers.length === 0
+        ? (hasSecret ? ["--site", "/"] : [])
+        : ["--prev-port", `${4042 + servers.length}`];
       const options = release === "then" ? program.then : program.now;
       servers.push(await machine.startServer([...previous, ...secret], options));
     }
