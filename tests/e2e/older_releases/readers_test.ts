@@ -37,15 +37,13 @@ for (const [description, { flags = [], hasSecret = true, fill, open, write }] of
     const upgraded = await belongings.start(["--data", "first", ...flags]);
     assertEquals(await compareReaders(upgraded, before), [], "after the upgrade");
     const old = await belongings.start(["--data", "second", "--port", "4044", "--prev-port", "4043"], released);
-    const assertReaders = async (expected: Readers, when: string) => {
-      await upgraded.waitForSameFiles(old);
-      const differences = await Promise.all([compareReaders(upgraded, expected), compareReaders(old, expected)]);
-      assertEquals(differences, [[], []], when);
-    };
-    await assertReaders(before, "after the old server has joined");
+    await upgraded.waitForSameFiles(old);
+    assertEquals(await compareReaders(old, before), [], "at the old server that has joined");
     for (const [tag, expected] of later) {
       await write(tag === "new" ? upgraded : old, tag);
-      await assertReaders(expected, `after writes at the ${tag} server`);
+      await upgraded.waitForSameFiles(old);
+      const differences = await Promise.all([compareReaders(upgraded, expected), compareReaders(old, expected)]);
+      assertEquals(differences, [[], []], `after writes at the ${tag} server`);
     }
   }, ofLastRelease);
 }

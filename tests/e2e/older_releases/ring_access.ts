@@ -125,15 +125,13 @@ export class Access {
 
   /** Requests every file as every reader, at the site's address and at that of the web UI. */
   async findReaders(): Promise<Readers> {
-    const { names } = this.belongings;
-    const paths = new Set([...names].flatMap((name) => [name, name.replace(/^www\//, "")]));
+    const { site, page } = this.#origins;
     const readers: Record<string, string | number> = {};
-    for (const [address, origin] of Object.entries(this.#origins)) {
+    for (const [address, origin] of Object.entries(site === page ? { site } : { site, page })) {
       for (const [reader, headers] of await this.#listReaders()) {
-        using connection = await connect(origin);
-        for (const path of paths) {
-          const { status, text } = await connection.ask({ target: `/${path}`, headers });
-          readers[`${reader} at the ${address}: ${path}`] = status === 200 ? text : status;
+        // Browsers send the cookie of a link to both addresses.
+        for (const [path, answer] of await this.#askAll(origin, headers)) {
+          readers[`${reader} at the ${address}: ${path}`] = answer;
         }
       }
     }
@@ -142,9 +140,19 @@ export class Access {
 
   /** The paths at which a stranger gets a file from the site. */
   async findOpen(): Promise<readonly string[]> {
-    return Object.entries(await this.findReaders()).flatMap(([question, answer]) =>
-      typeof answer === "string" ? /^stranger at the site: (.*)/.exec(question)?.[1] ?? [] : []
-    ).sort();
+    const answers = await this.#askAll(this.#origins.site, {});
+    return [...answers].flatMap(([path, answer]) => typeof answer === "string" ? path : []).sort();
+  }
+
+  /** The text or the status for the path of each file, also as a path below the site folder. */
+  async #askAll(origin: string, headers: Record<string, string>): Promise<ReadonlyMap<string, string | number>> {
+    using connection = await connect(origin);
+    const answers = new Map<string, string | number>();
+    for (const path of new Set([...this.belongings.names].flatMap((name) => [name, name.replace(/^www\//, "")]))) {
+      const { status, text } = await connection.ask({ target: `/${path}`, headers });
+      answers.set(path, status === 200 ? text : status);
+    }
+    return answers;
   }
 
   /** The header fields of each reader. */
