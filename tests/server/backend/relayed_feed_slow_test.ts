@@ -74,6 +74,31 @@ testAtSmallServer("a key reads a few bytes of a lacking content only with a file
   await assertRejects(() => read("b"), PatchError);
 });
 
+testAtSmallServer("a full server relays to a key only the past from its creation on", async (owner) => {
+  await putAtHome(owner, { "ada/a.txt": large("1"), "ada/early.txt": large("e"), "ada/late.txt": large("l") });
+  await putAtHome(owner, { "ada/a.txt": large("2") });
+  await untilRented(owner, "joining");
+  await owner.run("delete ada/early.txt");
+  const password = await owner.addKey({ name: "ada", read: [], write: ["ada/"] });
+  await putAtHome(owner, { "ada/a.txt": large("3") });
+  await owner.run("delete ada/late.txt");
+  owner.logIn(password);
+  const contentOf = (text: string) => {
+    const body = new TextEncoder().encode(large(text));
+    return { item: "ada/a.txt", sha256: sha256Of(body), size: body.length };
+  };
+  await owner.context().ask(async (client) => {
+    const versions = await Array.fromAsync(client.versions("ada/a.txt", { anywhere: true }), ({ sha256 }) => sha256);
+    assertEquals(versions, ["3", "2"].map((text) => contentOf(text).sha256));
+    const read = (text: string) => Array.fromAsync(client.read(contentOf(text), [{ start: 0, end: 1 }]));
+    assertEquals(new TextDecoder().decode((await read("2"))[0]), "2");
+    await assertRejects(() => read("1"), PatchError);
+    assertEquals(await Array.fromAsync(client.deleted({ prefix: "ada/" }), ({ record }) => record.name), [
+      "ada/late.txt",
+    ]);
+  });
+});
+
 testAtSmallServer("a WebDAV list at a full server takes few requests, and has locks and properties", async (owner) => {
   await putAtHome(owner, Object.fromEntries(Array.from({ length: 70 }, (_, index) => [`docs/${index}.txt`, "text"])));
   const lock = `<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype></lockinfo>`;
