@@ -91,7 +91,8 @@ testOnMachine("a smaller server replaces another one only with --yes, and says w
   const forced = await run(machine, ["old", "leave --yes"]);
   assertMatch(forced.stderr, /Keep the data folder/);
   assertEquals([forced.code, await old.exited], [0, 0]);
-  const forgotten = await run(machine, ["new", "forget old"]);
+  assertEquals((await run(machine, ["new", "forget old"])).code, 1);
+  const forgotten = await run(machine, ["new", "forget old --yes"]);
   assertMatch(forgotten.stderr, /About [67] files are only on old\. Keep its data folder/);
   assertEquals(forgotten.code, 0);
   assertMatch((await run(machine, ["new", "list"])).stderr, /No live server has the content of [67] listed files/);

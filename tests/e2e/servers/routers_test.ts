@@ -52,7 +52,8 @@ testOnMachine(
       start("second", "--prev-ip", rentedIp),
     ]);
     const ids = await untilListed([rentedIp, `${homeIp} hidden`, `${secondIp} hidden`]);
-    assertMatch((await run("first", "leave")).stderr, /last server that these hidden servers can connect to/);
+    assertMatch((await run("first", "leave")).stderr, /last server that these hidden servers can connect to[^]*--yes/);
+    await run("first", "leave", "--yes");
     await first.exited;
 
     await start("first");
