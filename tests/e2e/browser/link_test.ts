@@ -170,7 +170,7 @@ Deno.test({
   async fn() {
     await using machine = await Machine.create();
     await Deno.writeTextFile(machine.path("secret"), Secret.generate(), { mode: 0o600 });
-    const origin = pageOrigin(await machine.startServer(["--secret-file", "secret"]));
+    const origin = pageOrigin(await machine.startServer(["--secret-file", "secret", "--site", "/"]));
     await using visitor = await WatchedPage.open(await openBrowser(), `${origin}/_ring/#/files/Trip/`);
     await visitor.waitForText("#files-empty", "Ask the owner for a link");
     await until(visitor, "!/server/i.test(document.body.innerText)");

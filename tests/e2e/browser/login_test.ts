@@ -31,6 +31,7 @@ Deno.test({
     await watched.waitForText("#login-error", "That is neither the ring's secret nor the password of a key.");
     await page.getByLabel("The ring's secret").fill(secret.trim());
     await page.click("#login-form .primary");
+    await page.getByRole("button", { name: "Upload and publish" }).click();
     await watched.waitForText("#files-body .name", "a.html");
     assertEquals(await (await fetch(`${origin}/a.html`)).text(), "<h1>a</h1>");
     await page.hover("#files-body tr");
@@ -60,6 +61,7 @@ Deno.test({
     const choosing = page.waitForEvent("filechooser");
     await page.click("#login-form .primary");
     await (await choosing).setFiles(machine.path("a.html"));
+    await page.getByRole("button", { name: "Upload and publish" }).click();
     await watched.waitForText("#files-body .name", "a.html");
     await page.waitForSelector("#log-in", { state: "hidden" });
     // A search takes words, and shows a file that arrives later.

@@ -37,14 +37,14 @@ async function install(page: Page): Promise<void> {
 }
 
 Deno.test({
-  name: "the share menu makes a new folder private, and asks before it adds to a public one",
+  name: "where the site is /, the share menu asks about a new folder, and before it adds to a public one",
   ...needsBrowser(),
   fn: async () => {
     await using machine = await Machine.create();
     const { stdout: secret } = await machine.run(["secret"]);
     await Deno.writeTextFile(machine.path("ring.secret"), secret, { mode: 0o600 });
     const flags = ["--secret-file", machine.path("ring.secret")];
-    const server = await machine.startServer(flags);
+    const server = await machine.startServer([...flags, "--site", "/"]);
     const headers = { "Authorization": `Bearer ${secret.trim()}` };
     const put = await fetch(`${webOrigin(server)}/www/a.txt`, { method: "PUT", body: "a", headers });
     await put.body?.cancel();
@@ -58,6 +58,7 @@ Deno.test({
 
     await shareWithPage(page, photos);
     await page.click("#question-confirm");
+    await page.getByRole("button", { name: "Keep private" }).click();
     await watched.waitForText("#toast-text", "1 file added.");
     assertEquals(await statusOf("photos/1.jpg"), 401);
 

@@ -91,7 +91,7 @@ Deno.test({
     await using machine = await Machine.create();
     const { stdout: secret } = await machine.run(["secret"]);
     await Deno.writeTextFile(machine.path("ring.secret"), secret, { mode: 0o600 });
-    const server = await machine.startServer(["--secret-file", machine.path("ring.secret")]);
+    const server = await machine.startServer(["--secret-file", machine.path("ring.secret"), "--site", "/"]);
     const origin = webOrigin(server);
     const headers = { "Authorization": `Bearer ${secret.trim()}` };
     const answer = await fetch(`${origin}/trip/1.png`, { method: "PUT", body: pixel, headers });

@@ -36,7 +36,7 @@ Deno.test({
     await using machine = await Machine.create();
     const secret = (await machine.run(["secret"])).stdout.trim();
     await Deno.writeTextFile(machine.path("ring.secret"), secret, { mode: 0o600 });
-    const server = await machine.startServer(["--secret-file", machine.path("ring.secret")]);
+    const server = await machine.startServer(["--secret-file", machine.path("ring.secret"), "--site", "/"]);
     const send = async (method: string, path: string, body: string | null = null) => {
       const headers = { "Authorization": `Bearer ${secret}` };
       return await (await fetch(webUrl(server, path), { method, body, headers })).text();
@@ -65,6 +65,7 @@ Deno.test({
       await using watched = await logIn();
       await watched.waitForText("#state h1", "1 server");
       await drop(watched.page, [machine.path("evil.html")]);
+      await watched.page.getByRole("button", { name: "Upload and publish" }).click();
       const opening = watched.page.context().waitForEvent("page");
       await watched.page.click("#files-body a[title='evil.html']");
       await watched.page.click("#panel a:text('Open')");
