@@ -91,8 +91,11 @@ export class Owner {
     return { ...outcome, exitCode, output: context.output };
   }
 
-  /** Starts `ring mirror` with these words, and waits for its first comparison. */
-  async mirror(line: string, options: MirrorOptions = {}): Promise<RunningMirror> {
+  /** Starts `ring mirror` with these words, and waits for its first comparison, or `until` it prints that. */
+  async mirror(
+    line: string,
+    { until = /equal with the ring/, ...options }: MirrorOptions & { readonly until?: RegExp } = {},
+  ): Promise<RunningMirror> {
     const { flags, settings } = parseMirror(this.wordsOf(line));
     const context = this.#contextOf(settings);
     const end = new AbortController();
@@ -108,7 +111,7 @@ export class Owner {
         return said;
       });
     };
-    await says(/equal with the ring/);
+    await says(until);
     const interrupt = async () => {
       end.abort();
       await running;

@@ -125,7 +125,7 @@ export const deployBugs: readonly PlantedBug[] = [
   {
     name: "a new state of Terraform is public",
     rule: "guesses",
-    file: "lib/files/access/plan_change.ts",
+    file: "lib/files/access/guesses.ts",
     find: "if (!isOpen) continue;",
     replace: "continue;",
   },

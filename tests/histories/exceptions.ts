@@ -54,6 +54,8 @@ const aboutRefusals = {
   formerName: "Take them out of its local folder, or the server refuses the deploy.",
   sitePassword: "It refuses while only a password of the site protects files in another public folder.",
   keptPassword: "The servers refuse a write that would make a password-protected file public.",
+  renamedPrivate:
+    "A deploy is refused if it would publish a private file or folder that you have renamed on your disk.",
   beforePublic: "No undo or restore publishes a version from before `ring public`.",
   laterDeploy: "If a later deploy has changed any file of that folder, the undo changes nothing",
   lostPast: "A deleted file stays for 30 days, unless you purge it, or new files need its disk space.",

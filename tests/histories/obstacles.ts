@@ -37,6 +37,7 @@ export function findObstacle(
     if (open.some(({ name, source }) => source?.name === name && !isWithin(name, site))) return "beforePublic";
   }
   if (addsFormerName(scene, writes)) return "formerName";
+  if (renamesPrivate(scene, writes)) return "renamedPrivate";
   if (hasTakenName(scene, writes)) return "takenName";
   return fitsQuota(scene, writes) ? undefined : "noSpace";
 }
@@ -85,6 +86,16 @@ function addsFormerName({ model: { privacy }, files }: Scene, writes: readonly W
     return content !== undefined && putBy !== undefined && former !== undefined && privacy.hides(former.name) &&
       (former.putBy === "deploy " || former.putBy === "either");
   });
+}
+
+/** Whether a deploy deletes a marked file, and adds its content under another name. */
+function renamesPrivate({ model, files }: Scene, writes: readonly Write[]): boolean {
+  const gone = writes.flatMap(({ name, content }) => content ? [] : files.get(name) ?? []).filter((file) =>
+    model.isPrivate(file)
+  );
+  return writes.some(({ name, content, putBy }) =>
+    putBy && !files.has(name) && gone.some((file) => file.content === content)
+  );
 }
 
 /** Whether a new file would have the name of a folder, or be below a file. */

@@ -188,6 +188,7 @@ await loadPart({
   "tests/server/access/computers/mirror_keeper_test.ts": () => import("../server/access/computers/mirror_keeper_test.ts"),
   "tests/server/access/computers/secret_uses_test.ts": () => import("../server/access/computers/secret_uses_test.ts"),
   "tests/server/access/computers/verdict_test.ts": () => import("../server/access/computers/verdict_test.ts"),
+  "tests/server/access/default_site_test.ts": () => import("../server/access/default_site_test.ts"),
   "tests/server/access/forms_test.ts": () => import("../server/access/forms_test.ts"),
   "tests/server/backend/change_feed_test.ts": () => import("../server/backend/change_feed_test.ts"),
   "tests/server/backend/changes/deploys_test.ts": () => import("../server/backend/changes/deploys_test.ts"),

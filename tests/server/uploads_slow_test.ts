@@ -177,11 +177,13 @@ testWithNet("a file that gets a number is as closed as the file that has its nam
   await owner.send("PUT _headers", {}, "/locked.txt\n  Basic-Auth: ada:secret\n");
   for (const name of ["closed", "locked", "open"]) await owner.upload(`${name}.txt`, "first");
   await owner.send("POST _ring/share?file=closed.txt&kind=read&private");
-  for (const [name, status] of [["closed", 401], ["locked", 401], ["open", 200]] as const) {
+  for (const [name, status] of [["closed", 401], ["open", 200]] as const) {
     assertEquals((await owner.upload(`${name}.txt`, "second")).status, 204);
     assertEquals((await owner.send(`GET ${name}%20(2).txt`)).text, "second");
     assertEquals((await visitor.send(`GET ${name}%20(2).txt`)).status, status, name);
   }
+  // No rule of `_headers` covers the name with the number.
+  assertEquals((await owner.upload("locked.txt", "second")).status, 409);
   await owner.send("POST _ring/access?folder=a/&acl=private");
   await owner.upload("a/b.txt", "first");
   await owner.send("POST _ring/share?file=a/b.txt&kind=read&private");

@@ -60,7 +60,7 @@ testWithoutSite("existing data of programs stays writable, and ring status warns
   await owner.run("public old/ backups/");
   await owner.run("move old/state a.tfstate");
   const other = `backups/keys/${"b".repeat(64)}`;
-  assertEquals(await owner.send({ method: "POST", target: "/a.tfstate?ID=1", headers: json, body: state }), 200);
+  assertEquals(await owner.send({ method: "POST", target: "/a.tfstate?ID=1", headers: json, body: state }), 204);
   for (const name of [other, "a.tfstate.tflock"]) {
     assertEquals(await owner.send({ method: "PUT", target: `/${name}`, body: "another" }), 201);
   }

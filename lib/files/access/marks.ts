@@ -78,6 +78,9 @@ export async function planMarks(backend: Files, change: MarkedChange): Promise<P
       byIndex.push(permission);
       const folder = findClosedSince(backend, { write, rules: change.rules });
       if (folder !== undefined) closedSince.add(folder);
+      const hasLostException = intent.type === "restore" && aclOf(line) === "public-read" &&
+        permission.acl === undefined;
+      if (hasLostException && change.rules.folders.findHere(folderAbove(name)) !== undefined) madePrivate.push(name);
       if (permission.acl !== "private" || intent.type === "delete" || place === undefined) continue;
       const isAsked = aclOf(line) === "private" && intent.type !== "copy";
       if (!isAsked && !hasRecords(backend, name)) return refuseInBucket(name);

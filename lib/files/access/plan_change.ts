@@ -6,28 +6,25 @@
  * 3. With a site folder, exceptions do not nest: nothing is private in a published folder, or public in a private one.
  * 4. A write that asks for privacy is stored as private, or refused. A mark ends only with a request to publish, and a
  *    password only with `! Basic-Auth` (`kept_passwords.ts`).
- * 5. A guess may refuse a write, and never changes who reads a file. The only guess here is the data of programs.
+ * 5. A guess may refuse a write, and never changes who reads a file (`guesses.ts`).
  */
 import { isMade } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
-import { isProgramFile, repositoryOf } from "../../protocol/records/program_files.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { Files, NameOptions } from "../backend.ts";
 import type { FileChange, Refused } from "../change.ts";
-import { findRecord } from "../client_file.ts";
+import { findSuspect } from "./guesses.ts";
 import { findLostPassword } from "./kept_passwords.ts";
-import { findProtection } from "./listed_readers.ts";
 import { planMarks } from "./marks.ts";
 import { findNewest } from "./newest_records.ts";
 import { isTooLong, type Permission, type Permissions, withPermission } from "./permission.ts";
 import { withPutBy } from "./put_by.ts";
-import { type ReaderFinder, rulesAfter } from "./readers.ts";
+import type { ReaderFinder } from "./readers.ts";
 import { findClosedMeanwhile, planInSite } from "./site_folder.ts";
-import type { SiteRules } from "./site_rules.ts";
 import { decodeWrite, type Write } from "./write_intent.ts";
 
 /** A change, and the state that decides about it. */
@@ -83,7 +80,7 @@ export async function planChange(backend: Files, change: Change): Promise<Planne
   const marks = [...lines.filter((_, index) => byIndex[index]?.acl !== undefined), ...rest.added];
   const refusal = privacy.site !== undefined && backend.privacy.now.site === undefined
     ? await findClosedMeanwhile(backend, change)
-    : await findProgramData(backend, { writes: ofFiles, marks, change }) ??
+    : await findSuspect(backend, { ...change, writes: ofFiles, marks, before: finder.rules }) ??
       await findLostPassword(backend, { writes: ofFiles, marks, before: finder.rules, isSingle: single !== undefined });
   return refusal ?? { ...rest, files: lines };
 }
@@ -104,37 +101,4 @@ async function storedLine(
   const was = mayBeRead ? await finder.findEndAfterReading(here) : undefined;
   const { readers: _, ...stored } = withPermission(withPutBy(backend, write), { ...permission, was });
   return stored;
-}
-
-/** Refuses a new repository of restic, or a new state of Terraform, at a public path. A state can have passwords. */
-async function findProgramData(
-  backend: Files,
-  { writes, marks, change }: { writes: readonly Write[]; marks: readonly ListedFile[]; change: Change },
-): Promise<Refused | undefined> {
-  const { privacy: { site }, single, hasSecret } = change;
-  let rules: SiteRules | undefined;
-  for (const { line, line: { name }, intent, sources } of hasSecret ? writes : []) {
-    // Where the site is `/`, an ACL decides.
-    const isUpload = intent.type === "upload" || (intent.type === "setAccess" && site !== undefined);
-    if (!isUpload || sources.length > 0 || !isProgramFile(line, single)) continue;
-    rules ??= await rulesAfter(backend, marks);
-    const isOpen = site === undefined
-      ? await findProtection(name, { backend, rules }) === undefined && !await isInUse(backend, name)
-      : isPublished(change.privacy, name);
-    if (!isOpen) continue;
-    const remedy = site === undefined ? "first make its folder private with `ring private`" : "use a private folder";
-    return {
-      status: 409,
-      error: `Everybody could read ${quoteText(name)}, the data of restic or Terraform: ${remedy}`,
-    };
-  }
-  return undefined;
-}
-
-/** Whether a file belongs to a repository or a state that exists. Its program goes on, and the status names it. */
-async function isInUse(backend: Files, name: string): Promise<boolean> {
-  const repository = repositoryOf(name);
-  const found = await findRecord(backend, repository === undefined ? name : `${repository}config`);
-  // A lock of WebDAV creates an empty file.
-  return found.outcome === "found" && found.record.size > 0;
 }

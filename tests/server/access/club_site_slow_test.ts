@@ -62,7 +62,8 @@ const actions: readonly (readonly [string, readonly Step[], Readonly<Record<stri
     "publishes a reviewed draft",
     [
       { "_headers": rule + ruleFor("/drafts/*"), "drafts/a.html": "draft", "drafts/a.jpg": "boat" },
-      { "drafts": gone, "news/a.html": "article", "news/a.jpg": "boat" },
+      // Without that line, this looks like a folder that was renamed without its rule.
+      { "drafts": gone, "news/a.html": "article", "news/a.jpg": "boat", "news/_headers": "/*\n  ! Basic-Auth\n" },
     ],
     { "/news/a.jpg": 200 },
   ],

@@ -142,11 +142,12 @@ testAtSmallServer("the trash and the log are in reach on the road, while home is
           ? Promise.reject(new Deno.errors.ConnectionRefused("on the road"))
           : connect(options)) as typeof connect,
   );
+  const key = await owner.addKey({ name: "ada", read: [], write: ["docs/"] });
   const deletion = await owner.run("delete docs/");
   assertEquals(deletion.exitCode, 0, deletion.output);
   assertMatch((await owner.run("log")).output, /delete docs\/: deleted/);
   assertMatch((await owner.run("list --deleted")).output, /docs\/a.txt/);
-  owner.logIn(await owner.addKey({ name: "ada", read: [], write: ["docs/"] }));
+  owner.logIn(key);
   assertMatch((await owner.run("list --deleted")).output, /docs\/a.txt/);
 }, { isHidden: true });
 

@@ -100,14 +100,16 @@ testAsOwner("a lone server without its start page leaves the load balancer", asy
 testAsOwner("the advice of the status works at the lone, full server, and brings nothing back", async (owner) => {
   await withSmall(owner);
   using _disk = fillDisk(owner);
-  const [headers, deployedAt] = ["/*\n  Basic-Auth: grace:new\n", new Date().toISOString()];
+  const headers = ["/*", "/Members/*"].map((path) => `${path}\n  Basic-Auth: grace:new\n`).join("");
+  const deployedAt = new Date().toISOString();
   owner.save({
     "site/film.mp4": film,
     "site/hall.jpg": `${film}.`,
     "site/about.html": undefined,
     "site/_headers": headers,
   });
-  await owner.run("sync ~/site/");
+  const deploy = await owner.run("sync ~/site/");
+  assertEquals(deploy.exitCode, 0, deploy.output);
   await leaveAlone(owner);
   let second = await restart(owner);
   await untilStatusSays(owner, /answers 503 for 2 files of the site[^]*without its large files/);

@@ -1,36 +1,47 @@
 /** `ring public` of a folder with a person's files. */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { setAcl } from "../../../lib/cli/access/private.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { testWithoutSite } from "../../cli/owner.ts";
 
-testWithoutSite("ring public lists what it opens, and keeps secrets private", async (owner) => {
-  const names = [".env", ".ssh/config", "a.kdbx", "a.txt", "inner/a.txt", "sub/b.txt"];
-  owner.save(Object.fromEntries(names.map((name) => [`docs/${name}`, name])));
-  owner.save({ "docs/note.txt": Secret.generate() });
-  await owner.mark("docs/");
-  await owner.mark("docs/inner/");
-  await owner.run("put ~/docs --all");
-  const context = owner.context();
-  await setAcl(context, ["docs/", "docs/.env"], "public-read");
-  await owner.assertFiles({
-    public: ["docs/.env", "docs/a.txt", "docs/sub/b.txt"],
-    private: ["docs/.ssh/config", "docs/a.kdbx", "docs/inner/a.txt", "docs/note.txt"],
-  });
-  assertEquals(context.output.split("\n"), [
-    ...["public docs/", "public docs/.env"],
-    ...["Everybody can now read 3 files:", "  docs/.env", "  docs/a.txt", "  docs/sub/b.txt"],
-    'No visitor can read 4 files: "docs/.ssh/config", "docs/a.kdbx", "docs/inner/a.txt", "docs/note.txt"',
-    "Not everything is public: publish a private file or folder with `ring public NAME`, or remove a password from _headers",
-    "These stay private, as they may be secrets; `ring public NAME` makes one public:",
-    ...["  docs/.ssh/", "  docs/a.kdbx", "  docs/note.txt", ""],
-  ]);
-});
+testWithoutSite(
+  "ring public refuses a folder with secrets until each is marked or named, and lists what it opens",
+  async (owner) => {
+    const names = [".env", ".ssh/config", "a.kdbx", "a.txt", "inner/a.txt", "sub/b.txt"];
+    owner.save(Object.fromEntries(names.map((name) => [`docs/${name}`, name])));
+    owner.save({ "docs/note.txt": Secret.generate() });
+    await owner.mark("docs/");
+    await owner.mark("docs/inner/");
+    await owner.run("put ~/docs --all");
+    await assertRejects(
+      () => owner.set("public docs/"),
+      Error,
+      '"docs/.env", "docs/.ssh/", "docs/a.kdbx", "docs/note.txt"',
+    );
+    await owner.set("private docs/.ssh/ docs/a.kdbx docs/note.txt");
+    const context = owner.context();
+    await setAcl(context, ["docs/", "docs/.env"], "public-read");
+    await owner.assertFiles({
+      public: ["docs/.env", "docs/a.txt", "docs/sub/b.txt"],
+      private: ["docs/.ssh/config", "docs/a.kdbx", "docs/inner/a.txt", "docs/note.txt"],
+    });
+    assertEquals(context.output.split("\n"), [
+      ...["public docs/", "public docs/.env"],
+      ...["Everybody can now read 3 files:", "  docs/.env", "  docs/a.txt", "  docs/sub/b.txt"],
+      'No visitor can read 4 files: "docs/.ssh/config", "docs/a.kdbx", "docs/inner/a.txt", "docs/note.txt"',
+      "Not everything is public: publish a private file or folder with `ring public NAME`, or remove a password from _headers",
+      "",
+    ]);
+  },
+);
 
-testWithoutSite("the switch on the page keeps secrets private by their names", async (owner) => {
+testWithoutSite("the switch on the page refuses secrets by their names", async (owner) => {
   owner.save({ "docs/.ssh/config": "a", "docs/a.kdbx": "b", "docs/a.txt": "c" });
   await owner.mirrorOnce("~/docs --private");
-  await owner.send({ method: "POST", target: "/_ring/access?folder=docs/&acl=public" });
+  const open = () => owner.send({ method: "POST", target: "/_ring/access?folder=docs/&acl=public" });
+  assertEquals(await open(), 409);
+  await owner.set("private docs/.ssh/ docs/a.kdbx");
+  assertEquals(await open(), 200);
   await owner.assertFiles({ public: ["docs/a.txt"], private: ["docs/.ssh/config", "docs/a.kdbx"] });
 });
 

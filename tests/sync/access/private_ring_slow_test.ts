@@ -29,10 +29,9 @@ async function inNewRing(
 testWithoutSite("a private ring shows only what is published, until it is closed", async (owner) => {
   await put(owner, "tax.txt", "poster.jpg", "www.txt", "www/.env", "www/a.txt");
   await owner.set("private /");
-  assertMatch(
-    await owner.set("public www/ poster.jpg"),
-    /2 files:\n {2}www\/a.txt\n {2}poster.jpg\n[^]*secrets.*\n {2}www\/.env/,
-  );
+  await assertRejects(() => owner.set("public www/"), Error, 'secrets: "www/.env"');
+  await owner.set("private www/.env");
+  assertMatch(await owner.set("public www/ poster.jpg"), /2 files:\n {2}www\/a.txt\n {2}poster.jpg\n/);
   owner.save({ "site/a.txt": "www/a.txt", "site/b.txt": "b" });
   await owner.run("sync ~/site/ --to www/ --yes");
   await owner.assertFiles({
@@ -49,6 +48,7 @@ testWithoutSite("ring public / leaves private what was made so, and lists the re
   await put(owner, "a.txt", "docs/tax.txt", "docs/sub/b.txt", "notes/.env");
   await assertRejects(() => owner.set("public docs/sub/"), Error, 'as it is in "docs/"');
   await move(owner, "docs/tax.txt", "tax.txt");
+  await owner.set("private notes/");
   const output = await owner.set("public /");
   assertStringIncludes(output, "public /\nEverybody can now read 1 file:\n  a.txt\n");
   assertMatch(output, /No visitor can read 3 files: "docs\/sub\/b.txt"/);

@@ -108,48 +108,38 @@ testWithoutSite("a sync says what a line of .ringprivate leaves open", async (ow
   await assertRejects(() => owner.run("sync ~/site/"), Error, "inside the folder of that list");
 });
 
-/** Deploys a site with a password and a private folder, and renames both folders on the disk. */
-async function renameClosed(owner: Owner): Promise<void> {
-  await owner.mark("board/");
-  owner.save({ "site/_headers": password, "site/members/a.txt": "a", "site/board/b.txt": "b" });
-  await owner.run("sync ~/site/");
-  owner.save({ "site/members": undefined, "site/board": undefined });
-  owner.save({ "site/Members/a.txt": "a", "site/board-2026/b.txt": "edited", "site/c.txt": "c" });
-}
+/** Changes of a deployed site with the private places `board/` and `pay.txt`, and whether its next deploy is refused. */
+const renames: readonly (readonly [what: string, saved: Record<string, string | undefined>, isRefused: boolean])[] = [
+  ["renames a private folder", { "board": undefined, "board-2026/a.txt": "a", "board-2026/b.txt": "edited" }, true],
+  ["renames a private file", { "pay.txt": undefined, "pay-2026.txt": "pay" }, true],
+  ["lists the new name in .ringprivate", { "board": undefined, "new/a.txt": "a", ".ringprivate": "new/" }, false],
+  ["moves a draft to a folder that exists", { "board/a.txt": undefined, "news/a.txt": "a" }, false],
+  ["renames a file within its private folder", { "board/a.txt": undefined, "board/sub/a.txt": "a" }, false],
+  ["copies a private file", { "copy/a.txt": "a" }, false],
+  ["deletes a private folder", { "board": undefined, "more/c.txt": "c" }, false],
+  ["renames a public folder", { "news": undefined, "blog/1.txt": "1" }, false],
+];
 
-for (const way of ["sync", "publish"]) {
-  testWithoutSite(`ring ${way} asks before it publishes a renamed folder, or warns`, async (owner) => {
-    await renameClosed(owner);
-    const planned = await owner.run(`sync ~/site/ ${way === "sync" ? "--dry-run" : "--preview"}`);
-    const opened = ["Members/a.txt", "board-2026/b.txt"];
-    assertEquals((planned.json.opened as string[]).toSorted(), opened);
-    const command = way === "sync" ? "sync ~/site/" : `publish ${planned.json.id}`;
-    {
-      using terminal = useTerminal(false);
-      await assertRejects(() => owner.run(command), Error, "Nothing was");
-      assertStringIncludes(terminal.questions.join(), "members/a.txt → Members/a.txt");
+for (const [what, saved, isRefused] of renames) {
+  testWithoutSite(`a deploy that ${what} is ${isRefused ? "refused" : "accepted"}`, async (owner) => {
+    const files = { "index.html": "", "news/1.txt": "1", "board/a.txt": "a", "board/b.txt": "b", "pay.txt": "pay" };
+    const save = (texts: typeof saved) =>
+      Object.entries(texts).forEach(([name, text]) => owner.save({ [`site/${name}`]: text }));
+    save(files);
+    await owner.run("sync ~/site/");
+    await owner.set("private board/ pay.txt");
+    save(saved);
+    for (const flag of ["--dry-run", "--yes"]) {
+      const { exitCode, output } = await owner.run(`sync ~/site/ ${flag}`);
+      assertEquals([exitCode, output.includes("replaces the private")], [Number(isRefused), isRefused], output);
     }
-    await owner.assertFiles({ private: ["_headers", "board/b.txt", "members/a.txt"] });
-    const { output, json } = await owner.run(`${command} --yes`);
-    assertStringIncludes(output, "\n  Members/a.txt, which was protected as members/a.txt\n");
-    assertEquals((json.opened as string[]).toSorted(), opened);
   });
 }
 
-testWithoutSite("a renamed folder that stays closed causes no question", async (owner) => {
-  await renameClosed(owner);
-  await owner.mark("board-2026/");
-  owner.save({ "site/_headers": password.replace("members", "Members") });
-  using terminal = useTerminal(false);
-  assertEquals((await owner.run("sync ~/site/")).json.opened, undefined);
-  assertEquals(terminal.questions, []);
-});
-
-testWithoutSite("ring delete of a _headers names the files that it opens", async (owner) => {
+testWithoutSite("ring delete of a _headers is refused while it protects files", async (owner) => {
   owner.save({ "site/_headers": password, "site/members/a.txt": "a" });
   await owner.run("sync ~/site/");
-  assertEquals((await owner.run("delete _headers")).json.opened, ["members/a.txt"]);
-  assertEquals((await owner.run("undo")).json.closed, 1);
+  await assertRejects(() => owner.run("delete _headers"), Error, "would lose its password");
 });
 
 testWithoutSite("a download from a private ring stays private", async (owner) => {

@@ -36,10 +36,10 @@ function textsIn(owner: Owner, folder: string): readonly string[] {
 /** Lets the folder `a` send a change, and then the folder `b` one that is so many seconds newer. */
 async function saveInBoth(owner: Owner, { flags, seconds }: { flags: string; seconds: number }) {
   owner.save({ "a/plan.html": "first" });
-  for (const folder of "ab") await owner.mirrorOnce(`~/${folder} --to / ${flags}`);
+  for (const folder of "ab") await owner.mirrorOnce(`~/${folder} ${flags}`);
   owner.save({ "a/plan.html": "of a", "b/plan.html": "of b" });
   Deno.utimeSync(owner.path("b/plan.html"), new Date(), Date.now() / 1000 + seconds);
-  for (const folder of "aba") await owner.mirrorOnce(`~/${folder} --to / ${flags}`);
+  for (const folder of "aba") await owner.mirrorOnce(`~/${folder} ${flags}`);
 }
 
 for (const [seconds, loser, winner] of [[60, "of a", "of b"], [-60, "of b", "of a"]] as const) {
@@ -101,7 +101,7 @@ testAsOwner("the copy of a joined computer's own file has the name of its join",
   for (const folder of "ab") await owner.mirrorOnce(`~/${folder} --private --from docs/`);
   owner.save({ "a/plan.txt": "of a", "b/plan.txt": "of b" });
   Deno.utimeSync(owner.path("b/plan.txt"), new Date(), Date.now() / 1000 - 60);
-  await owner.mirrorOnce("~/a --to /");
+  await owner.mirrorOnce("~/a");
   using _ = laptop.use();
   const [context, end] = [laptop.context(), new AbortController()];
   const { flags } = parseMirror([owner.path("b")]);

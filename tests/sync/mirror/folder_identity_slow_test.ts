@@ -40,6 +40,8 @@ for (const [commands, place] of cases) {
     await mirrors.pass(45_000);
     assertEquals(await findPlace(), place, mirrors.a.output);
     assertEquals(mirrors.a.output.includes("can now read"), commands.includes("mv loose"));
+    // This file may be one of the private album's, so it is held back.
+    owner.save({ ...commands.includes("tax/form") && { "a/tax/form": undefined } });
     assertEquals(folderTexts(owner, "b"), folderTexts(owner, "a"));
   });
 }
@@ -85,6 +87,7 @@ testWithoutSite("an unsent file follows a shared folder, but not a folder that i
   type(owner, "save album/1; save trip/1; save loose; save other");
   await mirrors.pass(1000);
   await share(owner, "album/");
+  await owner.mark("trip/");
   for (const [from, to, unsentIn] of [["album", "summer", "summer"], ["trip", "summer/trip", "trip"]]) {
     await mirrors.b.stop();
     owner.save({ [`b/${from}/unsent`]: from });

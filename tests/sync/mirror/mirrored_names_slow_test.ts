@@ -9,7 +9,7 @@ const folders = ["#Inbox#", "1.part", "Best ~Live~", "~$ budget", "~old.tmp"];
 for (const flags of ["--to docs/", "--to docs/ --private"]) {
   testWithoutSite(`folders with the names of temporary files are mirrored with ${flags}`, async (owner) => {
     for (const folder of folders) owner.save({ [`a/${folder}/kept`]: "1", [`a/${folder}/kept~`]: "2" });
-    for (const machine of ["a", "b"]) await owner.mirrorOnce(`~/${machine} --to / ${flags}`);
+    for (const machine of ["a", "b"]) await owner.mirrorOnce(`~/${machine} ${flags}`);
     assertEquals(await owner.names(), folders.map((folder) => `docs/${folder}/kept`));
     for (const folder of folders) assertEquals(folderTexts(owner, `b/${folder}`), { kept: "1" });
   });

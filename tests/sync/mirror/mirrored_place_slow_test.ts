@@ -1,19 +1,19 @@
 /** The place of a mirror: private folders, and what a mirror says about who can read its files. */
-import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { choosePlace, type MirroredPlace } from "../../../lib/sync/mirror/start/mirrored_place.ts";
 import { testWithoutSite } from "../../cli/owner.ts";
 
-Deno.test("flags, the last start and the answer to a question choose the place", () => {
+Deno.test("flags, the last start and the secret choose the place", () => {
   const [whole, open] = [{ prefix: "", isPrivate: false }, { prefix: "a/", isPrivate: false }];
   const [own, other] = [{ prefix: "Docs/", isPrivate: true }, { prefix: "a/", isPrivate: true }];
   const rows: readonly [
-    given: { from?: string; isPrivate?: true; before?: MirroredPlace; answer?: boolean },
+    given: { from?: string; isPrivate?: true; before?: MirroredPlace; hasSecret?: false },
     chosen: MirroredPlace | string,
   ][] = [
     [{ isPrivate: true }, own],
     [{ isPrivate: true, from: "a/" }, other],
-    [{ answer: true }, own],
-    [{ answer: false }, whole],
+    [{}, own],
+    [{ hasSecret: false }, whole],
     [{ from: "" }, whole],
     [{ from: "a/" }, open],
     [{ before: whole }, whole],
@@ -27,21 +27,21 @@ Deno.test("flags, the last start and the answer to a question choose the place",
     [{ before: whole, isPrivate: true }, "is a mirror of /"],
     [{ isPrivate: true, from: "" }, "needs a folder"],
   ];
-  for (const [{ before, answer, ...flags }, chosen] of rows) {
+  for (const [{ before, hasSecret = true, ...flags }, chosen] of rows) {
     const choose = () =>
       choosePlace(
         { folder: "/home/ada/Docs/", isPrivate: false, ...flags },
-        {
-          before,
-          wantsPrivate: () => {
-            assert(answer !== undefined, "There is no reason to ask");
-            return answer;
-          },
-        },
+        { before, hasSecret },
       );
     if (typeof chosen === "string") assertThrows(choose, Error, chosen);
     else assertEquals(choose(), chosen);
   }
+});
+
+testWithoutSite("a first mirror without flags is private", async (owner) => {
+  owner.save({ "Documents/diary.txt": "a" });
+  await owner.mirrorOnce("~/Documents");
+  await owner.assertFiles({ private: ["Documents/diary.txt"] });
 });
 
 testWithoutSite("a private mirror reaches the next machine, also if it starts without its flag", async (owner) => {

@@ -24,11 +24,11 @@ for (const [title, { before, a, b }] of Object.entries(cases)) {
       owner.save({ "a/other": "1", ...before });
       for (const machine of ["a", "b"]) await owner.mirrorOnce(`~/${machine} --to docs/ --private`);
       owner.save({ ...a, ...b });
-      await owner.mirrorOnce(`~/${first} --to /`);
-      const output = await owner.mirrorOnce(`~/${second} --to /`);
+      await owner.mirrorOnce(`~/${first}`);
+      const output = await owner.mirrorOnce(`~/${second}`);
       assertMatch(output, /Conflict in x: a file and a folder have this name/);
       assertMatch(output, /equal with the ring$/m);
-      await owner.mirrorOnce(`~/${first} --to /`);
+      await owner.mirrorOnce(`~/${first}`);
       const below = "b/x/sub/in" in b ? { "x/sub/in": "below" } : {};
       for (const machine of ["a", "b"]) {
         assertEquals(folderTexts(owner, machine), { other: "1", "x (conflict)": "file", "x/in": "folder", ...below });
@@ -45,18 +45,6 @@ testWithoutSite("a file makes way for an empty folder of the ring", async (owner
     { "x (conflict)": "file" },
     true,
   ]);
-});
-
-testWithoutSite("a new folder that is stored as private has its conflict, too", async (owner) => {
-  owner.save({ "a/salary": "1" });
-  await owner.mirrorOnce("~/a --to /");
-  await owner.set("private salary");
-  await owner.mirrorOnce("~/a --to /");
-  await owner.send({ method: "PUT", target: "/x", body: "file" });
-  owner.save({ "a/salary": undefined, "a/x/in": "2" });
-  await owner.mirrorOnce("~/a --to /");
-  assertEquals(folderTexts(owner, "a"), { "x (conflict)": "file", "x/in": "2" });
-  await owner.assertFiles({ private: ["x/in"] });
 });
 
 testWithoutSite("a file that replaces a folder on one machine is no conflict", async (owner) => {

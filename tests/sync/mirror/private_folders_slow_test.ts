@@ -5,6 +5,8 @@ import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { PlayedMirrors } from "./played_mirrors.ts";
 
+const hourMs = 3_600_000;
+
 function rename(owner: Owner, from: string, to: string): void {
   Deno.renameSync(owner.path(from), owner.path(to));
 }
@@ -13,21 +15,23 @@ async function waitForNames(owner: Owner, names: string): Promise<void> {
   await eventually(async () => (await owner.names()).join(" ") === names, { what: names });
 }
 
-testWithoutSite(
-  "a renamed private folder stays private if it was empty, or all its files have changed",
-  async (owner) => {
-    owner.save({ "a/full/one": "1", "a/open": "2" });
-    for (const folder of ["site/full/", "site/empty/"]) await owner.mark(folder);
-    await owner.mirrorOnce("~/a --to site/");
-    rename(owner, "a/full", "a/new");
-    rename(owner, "a/empty", "a/later");
-    owner.save({ "a/new/one": "changed", "a/later/two": "new" });
-    await using _ = await owner.mirror("~/a");
-    await waitForNames(owner, "site/later/two site/new/one site/open");
-    await owner.assertFiles({ private: ["site/later/two", "site/new/one"], public: ["site/open"] });
-    assertEquals(await owner.context().ask((client) => listPrivateFolders(client, "site/new")), new Set(["site/new/"]));
-  },
-);
+testWithoutSite("a new folder waits for the user if a private one is missing", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  for (const folder of ["full/", "empty/"]) await owner.mark(folder);
+  owner.save({ "a/full/one": "1", "a/open": "2" });
+  await mirrors.pass(3000);
+  rename(owner, "a/empty", "a/later");
+  owner.save({ "a/new/other": "changed", "a/full": undefined });
+  await mirrors.pass(hourMs + 60_000);
+  owner.save({ "a/later/two": "new" });
+  await mirrors.pass(3000);
+  await owner.assertFiles({ public: ["open"] });
+  assertMatch(mirrors.a.output, /new\/ is not uploaded.*`ring private new\/` or `ring public new\/`/);
+  await owner.set("private new/");
+  await owner.set("public later/");
+  await mirrors.pass(100_000);
+  await owner.assertFiles({ private: ["new/other"], public: ["later/two", "open"] });
+});
 
 testWithoutSite(
   "a private folder and a private file stay private if two mirrors rename them at once",
@@ -72,7 +76,7 @@ testWithoutSite("a private file stays private if it has a hidden name for a whil
   await owner.assertFiles({ public: ["open"] });
   rename(owner, "a/.one", "a/one");
   await mirrors.pass(3000);
-  await owner.assertFiles({ private: ["one"], public: ["open"] });
+  await owner.assertFiles({ public: ["open"] });
 });
 
 testWithoutSite("a private file stays private if it is edited, and its public folder is renamed", async (owner) => {
@@ -87,31 +91,42 @@ testWithoutSite("a private file stays private if it is edited, and its public fo
   await owner.assertFiles({ private: ["new/closed"], public: ["new/edited", "new/open", "new/sub/closed"] });
 });
 
-testWithoutSite("new files are private while a private file is missing, and for an hour after", async (owner) => {
-  await using mirrors = await PlayedMirrors.start(owner);
-  await owner.mark("hr/");
-  owner.save({ "a/hr/salary": "100", "a/hr/moved": "1", "a/hr/stays": "2", "a/old": "3", "a/page": "4" });
-  await mirrors.pass(3000);
-  // Neither an exact move nor the deletion of a public file starts the hour.
-  rename(owner, "a/hr/moved", "a/moved");
-  owner.save({ "a/old": undefined, "a/before": "5" });
-  await mirrors.pass(10_000);
-  owner.save({ "a/hr/salary": undefined, "a/pay": "200", "a/page": "6" });
-  await mirrors.pass(10_000);
-  assertMatch(mirrors.a.output, /stored as private: "pay"; to make them public: ring public pay/);
-  await mirrors.a.stop();
-  await mirrors.a.start(mirrors.a.now);
-  await mirrors.pass(25 * 60_000);
-  owner.save({ "a/within": "7" });
-  await mirrors.pass(6 * 60_000);
-  owner.save({ "a/after": "8" });
-  await mirrors.pass(3000);
-  await owner.assertFiles({ private: ["hr/stays", "moved", "pay", "within"], public: ["after", "before", "page"] });
-});
+testWithoutSite(
+  "new files are held back if they appear while a private file is missing, or within an hour",
+  async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner);
+    await owner.mark("hr/");
+    owner.save({ "a/hr/salary": "100", "a/hr/moved": "1", "a/hr/stays": "2", "a/old": "3", "a/page": "4" });
+    await mirrors.pass(3000);
+    // Neither an exact move nor the deletion of a public file starts the hour.
+    rename(owner, "a/hr/moved", "a/moved");
+    owner.save({ "a/old": undefined, "a/before": "5" });
+    await mirrors.pass(10_000);
+    owner.save({ "a/hr/salary": undefined, "a/pay": "200", "a/page": "6" });
+    await mirrors.pass(10_000);
+    assertMatch(mirrors.a.output, /pay is not uploaded.*ring put \S+ --as pay/);
+    await mirrors.a.stop();
+    await mirrors.a.start(mirrors.a.now);
+    await mirrors.pass(25 * 60_000);
+    owner.save({ "a/within": "7" });
+    await mirrors.pass(6 * 60_000);
+    owner.save({ "a/after": "8" });
+    await mirrors.pass(3000);
+    await owner.assertFiles({ private: ["hr/stays", "moved"], public: ["after", "before", "page"] });
+    await owner.run("put ~/a/within --as within");
+    rename(owner, "a/pay", "a/hr/pay");
+    await mirrors.pass(100_000);
+    await owner.assertFiles({
+      private: ["hr/pay", "hr/stays", "moved"],
+      public: ["after", "before", "page", "within"],
+    });
+    assertEquals(mirrors.a.stuckNames, []);
+  },
+);
 
 for (const place of ["hr/", "hr/salary"]) {
   testWithoutSite(
-    `a new file is private if the system has not reported that a file of ${place} is gone`,
+    `a new file is held back if the system has not reported that a file of ${place} is gone`,
     async (owner) => {
       await using mirrors = await PlayedMirrors.start(owner);
       owner.save({ "a/hr/salary": "100" });
@@ -122,26 +137,22 @@ for (const place of ["hr/", "hr/salary"]) {
       mirrors.a.disk.report({ now: mirrors.a.now, fate: "never" });
       owner.save({ "a/pay": "200" });
       await mirrors.pass(1000);
-      await owner.assertFiles({ private: ["hr/salary", "pay"] });
+      await owner.assertFiles({ private: ["hr/salary"] });
     },
   );
 }
 
-for (const files of [{}, { "a/in/same": "1", "a/in/edited": "2" }]) {
-  testWithoutSite(
-    `a renamed private folder of ${Object.keys(files).length} files is private for good`,
-    async (owner) => {
-      await using mirrors = await PlayedMirrors.start(owner);
-      await owner.mark("in/");
-      owner.save(files);
-      await mirrors.pass(3000);
-      rename(owner, "a/in", "a/new");
-      if ("a/in/edited" in files) owner.save({ "a/new/edited": "3" });
-      await mirrors.pass(30_000);
-      assertEquals(await owner.context().ask((client) => listPrivateFolders(client, "new")), new Set(["new/"]));
-    },
-  );
-}
+testWithoutSite("a private folder that is renamed with its files is private for good", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  await owner.mark("in/");
+  owner.save({ "a/in/same": "1", "a/in/edited": "2" });
+  await mirrors.pass(3000);
+  rename(owner, "a/in", "a/new");
+  owner.save({ "a/new/edited": "3" });
+  await mirrors.pass(30_000);
+  assertEquals(await owner.context().ask((client) => listPrivateFolders(client, "new")), new Set(["new/"]));
+  await owner.assertFiles({ private: ["new/edited", "new/same"] });
+});
 
 testWithoutSite(
   "a link follows the folder that a mirror renames, and opens no new one of the old name",
@@ -182,7 +193,12 @@ testWithoutSite("a private mirror that has lost its state does not become a publ
 async function makeConflict(owner: Owner): Promise<void> {
   owner.save({ "a/pay": "winner", "b/pay": "loser" });
   Deno.utimeSync(owner.path("b/pay"), 1000, 1000);
-  for (const folder of ["a", "b", "a"]) await owner.mirrorOnce(`~/${folder} --to /`);
+  for (const folder of ["a", "b", "a"]) await owner.mirrorOnce(`~/${folder}`);
+}
+
+/** Runs the mirror `b` until it holds the file `mine` back. */
+async function untilHeld(owner: Owner): Promise<void> {
+  await using _ = await owner.mirror("~/b", { until: /mine is not uploaded/ });
 }
 
 function findCopy(owner: Owner, folder: string): string {
@@ -195,8 +211,8 @@ testWithoutSite("the conflict copy of a private file stays private under another
   await owner.set("private site/pay");
   await makeConflict(owner);
   rename(owner, findCopy(owner, "b"), "b/mine");
-  await owner.mirrorOnce("~/b --to /");
-  await owner.assertFiles({ private: ["site/mine", "site/pay"] });
+  await untilHeld(owner);
+  await owner.assertFiles({ private: ["site/pay"] });
 });
 
 testWithoutSite("the conflict copy of a private file stays private after the file is deleted", async (owner) => {
@@ -205,10 +221,10 @@ testWithoutSite("the conflict copy of a private file stays private after the fil
   await owner.set("private site/pay");
   await makeConflict(owner);
   await owner.run("delete site/pay");
-  await owner.mirrorOnce("~/b --to /");
+  await owner.mirrorOnce("~/b");
   rename(owner, findCopy(owner, "b"), "b/mine");
-  await owner.mirrorOnce("~/b --to /");
-  await owner.assertFiles({ private: ["site/mine"] });
+  await untilHeld(owner);
+  await owner.assertFiles({});
 });
 
 testWithoutSite("a conflict copy has the permissions of its file on every machine", async (owner) => {

@@ -215,6 +215,6 @@ testWithoutSite("a private mirror is told when it loses against one of the whole
   await owner.mirrorOnce("~/all --to /");
   owner.save({ "docs/plan.txt": "mine", "all/docs/plan.txt": "newer" });
   Deno.utimeSync(owner.path("all/docs/plan.txt"), new Date(), Date.now() / 1000 + 60);
-  for (const folder of ["docs", "all"]) await owner.mirrorOnce(`~/${folder} --to /`);
+  for (const folder of ["docs", "all"]) await owner.mirrorOnce(`~/${folder}`);
   assertMatch(await owner.mirrorOnce("~/docs"), /Conflict in plan\.txt: the version of \S+ is newer/);
 });

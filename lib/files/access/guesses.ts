@@ -1,0 +1,94 @@
+/** The guesses that an upload should be private. Each refuses the upload at a public path, and marks nothing. */
+import { isPublished } from "../../protocol/internal_files/privacy.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { folderAbove, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
+import { isProgramFile, repositoryOf } from "../../protocol/records/program_files.ts";
+import type { ListedFile, Privacy } from "../../protocol/requests.ts";
+import { Turns } from "../../runtime/turn.ts";
+import type { Files, NameOptions } from "../backend.ts";
+import type { Refused } from "../change.ts";
+import { findRecord } from "../client_file.ts";
+import { findProtection } from "./listed_readers.ts";
+import { rulesAfter } from "./readers.ts";
+import type { SiteRules } from "./site_rules.ts";
+import type { Write } from "./write_intent.ts";
+
+/** The writes of files in a change. */
+interface PlannedFiles {
+  readonly writes: readonly Write[];
+  /** The lines that have a permission, as they are stored. */
+  readonly marks: readonly ListedFile[];
+  readonly before: SiteRules;
+  /** The privacy after the change. */
+  readonly privacy: Privacy;
+  readonly single: NameOptions | undefined;
+  readonly hasSecret: boolean;
+}
+
+/** Refuses a change that would probably publish something by mistake. */
+export async function findSuspect(backend: Files, change: PlannedFiles): Promise<Refused | undefined> {
+  return await findProgramData(backend, change) ?? await findRenamed(backend, change);
+}
+
+/** Refuses a new repository of restic, or a new state of Terraform. A state can have passwords. */
+async function findProgramData(backend: Files, change: PlannedFiles): Promise<Refused | undefined> {
+  const { writes, marks, privacy, privacy: { site }, single, hasSecret } = change;
+  let rules: SiteRules | undefined;
+  for (const { line, line: { name }, intent, sources } of hasSecret ? writes : []) {
+    // Where the site is `/`, an ACL decides.
+    const isUpload = intent.type === "upload" || (intent.type === "setAccess" && site !== undefined);
+    if (!isUpload || sources.length > 0 || !isProgramFile(line, single)) continue;
+    rules ??= await rulesAfter(backend, marks);
+    const isOpen = site === undefined
+      ? await findProtection(name, { backend, rules }) === undefined && !await isInUse(backend, name)
+      : isPublished(privacy, name);
+    if (!isOpen) continue;
+    const remedy = site === undefined ? "first make its folder private with `ring private`" : "use a private folder";
+    return {
+      status: 409,
+      error: `Everybody could read ${quoteText(name)}, the data of restic or Terraform: ${remedy}`,
+    };
+  }
+  return undefined;
+}
+
+/** Whether a file belongs to a repository or a state that exists. Its program goes on, and the status names it. */
+async function isInUse(backend: Files, name: string): Promise<boolean> {
+  const repository = repositoryOf(name);
+  const found = await findRecord(backend, repository === undefined ? name : `${repository}config`);
+  // A lock of WebDAV creates an empty file.
+  return found.outcome === "found" && found.record.size > 0;
+}
+
+/**
+ * Refuses a deploy whose local folder has a new name for something private: it deletes a marked file and adds its
+ * content, or it adds a file of a private folder in a new folder. A draft may move to a folder that exists.
+ */
+async function findRenamed(backend: Files, change: PlannedFiles): Promise<Refused | undefined> {
+  const { writes, marks, before, privacy } = change;
+  if (privacy.site !== undefined) return undefined;
+  const [deleted, turns] = [new Map<string | undefined, { name: string; closed: string }>(), new Turns()];
+  for (const { intent, here } of writes) {
+    if (intent.type !== "delete" || !here?.size || here.deleted || isHeadersFile(here.name)) continue;
+    if (turns.isOver) await turns.share();
+    const closed = await before.folders.find(here.name);
+    if (typeof closed === "string") deleted.set(here.sha256, { name: here.name, closed });
+  }
+  let rules: SiteRules | undefined;
+  for (const { line, line: { name }, intent, here } of deleted.size === 0 ? [] : writes) {
+    const old = intent.type === "upload" && factOf(line, "putBy") === "sync" ? deleted.get(line.sha256) : undefined;
+    if (old === undefined || (here !== undefined && !here.deleted)) continue;
+    rules ??= await rulesAfter(backend, [...marks, ...headersIn(writes)]);
+    if (await findProtection(name, { backend, rules }) !== undefined) continue;
+    const isFolder = old.closed !== old.name;
+    if (isFolder && (await backend.list({ prefix: folderAbove(name), limit: 1 }))?.length !== 0) continue;
+    const error = `Everybody could read ${quoteText(name)}, which replaces the private ${quoteText(old.name)}: ` +
+      `list its new path in .ringprivate; or to publish it, first run \`ring public\` for ${quoteText(old.closed)}`;
+    return { status: 409, error };
+  }
+  return undefined;
+}
+
+function headersIn(writes: readonly Write[]): readonly ListedFile[] {
+  return writes.map(({ line }) => line).filter(({ name }) => isHeadersFile(name));
+}
