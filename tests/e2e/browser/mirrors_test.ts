@@ -21,7 +21,7 @@ Deno.test({
       await watched.waitForCount("#mirrors .mirror-current", 1);
       await mirror.stop("SIGKILL");
       await watched.waitForCount("#mirrors .mirror-away", 1);
-      assertMatch(await watched.page.innerText("#mirrors"), /docs ↔ \/\s+last seen/);
+      assertMatch(await watched.page.innerText("#mirrors"), /docs ↔ docs\/\s+last seen/);
       // The folder has other files.
       await machine.run(["backup", "docs", ...first.clientFlags, ...accessFlags]);
       await watched.page.reload();

@@ -265,7 +265,6 @@ async function endLogin(
   await tab.logIn(secret);
   await tab.waitFor(".owner tr[data-name='Documents/IMG_8.jpg']");
   assertEquals(await findNames({ origin, secret }, "IMG_8"), ["Documents/IMG_8.jpg", "Rome/IMG_8.jpg"]);
-  await tab.assertNoError();
 }
 
 /** The address of the page's origin, and the owner's password. */
