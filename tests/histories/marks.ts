@@ -8,7 +8,7 @@ import type { ReaderException } from "./exceptions.ts";
 import type { Intent, Model, Outcome, Version, Write } from "./model.ts";
 import { type Content, isFolder, isWithin, leafOf, mountedFolder } from "./names.ts";
 import type { RingPrivacy } from "./ring_privacy.ts";
-import { changedNames, listOf } from "./view.ts";
+import { changedNames, isInPrivateFolder, listOf } from "./view.ts";
 
 /** A step, with the model before it. */
 export interface Change extends Outcome {
@@ -102,7 +102,7 @@ function* findLostMarks({ intent: { opens, closes, route }, before, after, model
   if (closes !== undefined && !after.marks.closed.values().some((place) => isWithin(closes, place))) {
     yield `${closes} is not private`;
   }
-  if (!isOk || route === undefined || !isFolder(route.to) || !before.marks.closed.has(route.place)) return;
+  if (!isOk || route === undefined || !isFolder(route.to) || !isInPrivateFolder(before, route.place)) return;
   // Later files in a renamed private folder are private, too.
   const isNew = !model.files.keys().some((name) => isWithin(name, route.to)) && !model.folders.made.has(route.to) &&
     after.files.keys().some((name) => isWithin(name, route.to));

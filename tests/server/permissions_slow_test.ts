@@ -186,6 +186,14 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.move("q/a", "q/b");
     await owner.assertReaders({ "q/tax": "nobody", "q/b": "ada" });
   },
+  "a folder that leaves a private one is private for later files": async (owner) => {
+    await owner.set("trips/", "private");
+    await owner.put("trips/2026/a");
+    await owner.send("COPY trips/2026/", { Destination: "/copy/" });
+    await owner.move("trips/2026/", "2026/");
+    for (const name of ["copy/later", "2026/later"]) await owner.put(name);
+    await owner.assertReaders({ "2026/a": "nobody", "2026/later": "nobody", "copy/later": "nobody" });
+  },
   "the mark of a file moves with it, and outlasts the mark of its folder": async (owner) => {
     for (const name of ["secret", "p/a"]) await owner.put(name);
     for (const place of ["secret", "p/"]) await owner.set(place, "private");

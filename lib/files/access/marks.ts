@@ -106,7 +106,7 @@ export async function planMarks(backend: Files, change: MarkedChange): Promise<P
 /** The private folders whose markers the change writes, or has to add. */
 async function planFolders(backend: Files, change: MarkedChange): Promise<ReadonlyMap<string, Permission>> {
   const { writes, newest, rules, isSingle } = change;
-  const [folders, listed, parents] = [new Map<string, Permission>(), new Set<string>(), new Set<string>()];
+  const [folders, listed, parents] = [new Map<string, Permission>(), new Map<string, ListedFile>(), new Set<string>()];
   const turns = new Turns();
   for (const write of writes) {
     if (turns.isOver) await turns.share();
@@ -114,7 +114,7 @@ async function planFolders(backend: Files, change: MarkedChange): Promise<Readon
     const place = placeOf(line.name);
     if (place !== undefined && line.sha256 !== undefined) parents.add(folderAbove(place));
     if (!place?.endsWith("/")) continue;
-    listed.add(place);
+    listed.set(place, line);
     if (!isRequest(write) && await staysPrivate(backend, here)) folders.set(place, stillMarked);
     else if (line.sha256 !== undefined && aclOf(line) === "private") folders.set(place, marked);
   }
@@ -133,7 +133,10 @@ async function planFolders(backend: Files, change: MarkedChange): Promise<Readon
       if (folders.has(folder)) break;
       // The names below both folders have to be the same.
       if (!source.name.slice(from.length - 1).endsWith(name.slice(folder.length - 1))) continue;
-      if (!areNew.has(folder)) areNew.set(folder, !listed.has(folder) && await isNew(backend, folder));
+      // WebDAV lists a plain marker for the destination.
+      const line = listed.get(folder);
+      const isPlain = line === undefined || (line.sha256 !== undefined && aclOf(line) === undefined);
+      if (!areNew.has(folder)) areNew.set(folder, isPlain && await isNew(backend, folder));
       if (!areNew.get(folder)) continue;
       folders.set(folder, marked);
       break;
