@@ -100,7 +100,7 @@ testAsOwner("the steps for the loss of all servers keep the newer saves of a lap
 testAsOwner(
   "a published folder has its own address until it is closed, beside the files of the site",
   async (owner) => {
-    owner.save({ "site/media/ours.txt": "", "media/a.jpg": "" });
+    owner.save({ "site/index.html": "", "site/media/ours.txt": "", "media/a.jpg": "" });
     await owner.run("sync ~/site/");
     await owner.run("put ~/media");
     const statuses: number[][] = [];

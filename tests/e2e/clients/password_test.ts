@@ -48,6 +48,6 @@ async function startWithSecret(machine: Machine): Promise<{ server: ServerProces
   const { stdout } = await machine.run(["secret"]);
   const path = machine.path("ring.secret");
   await Deno.writeTextFile(path, stdout, { mode: 0o600 });
-  const server = await machine.startServer(["--secret-file", path]);
+  const server = await machine.startServer(["--secret-file", path, "--site", "/"]);
   return { server, password: stdout.trim() };
 }

@@ -183,9 +183,9 @@ const orders: readonly (readonly (keyof ReturnType<typeof readRecipes>)[])[] = [
 
 for (const order of orders) {
   testOnMachine(`a stranger reads exactly the sites after the recipes ${order.join(", ")}`, async (machine) => {
-    const flags = ["--listing", ...quoted("README.md", /ring server --ip 10\.0\.0\.1 (.*)/).split(" ")];
+    assertEquals(quoted("README.md", /(ring server --ip .*)/), "ring server --ip 10.0.0.1");
     const env = { RING_SECRET: secret };
-    const first = await machine.startServer(flags, { env });
+    const first = await machine.startServer(["--listing"], { env });
     const second = await machine.startServer(["--listing", "--prev-port", `${first.port}`], { env });
     await waitForRing([first, second]);
     const computer = await Computer.open(machine, first);
@@ -214,10 +214,11 @@ for (const order of orders) {
 testOnMachine(
   "without a site folder, a deploy keeps the data of all programs, and closed folders hide it",
   async (machine) => {
-    const server = await machine.startServer(["--listing"], { env: { RING_SECRET: secret } });
+    const server = await machine.startServer(["--listing", "--site", "/"], { env: { RING_SECRET: secret } });
     const computer = await Computer.open(machine, server);
     const { site, webDav, terraform, s3, mirrors } = readRecipes();
-    for (const recipe of [site, "ring private notes/ backup/ project.git/", webDav, terraform, s3, mirrors]) {
+    const closed = "ring private notes/ backup/ backups/ infra/ project.git/";
+    for (const recipe of [site, closed, webDav, terraform, s3, mirrors]) {
       await computer.type(recipe);
     }
     await computer.deployAgain();
@@ -226,7 +227,7 @@ testOnMachine(
       topFoldersOf(names),
       "Documents Pictures archive backup backups docs index.html infra notes project.git",
     );
-    assertEquals(await openAmong(webOrigin(server), names), ["index.html", "infra/index.html"]);
+    assertEquals(await openAmong(webOrigin(server), names), ["index.html"]);
   },
   needsPrograms,
 );

@@ -18,7 +18,7 @@ const files = { "index.html": "home", "ä/b c+d.txt": "text", "ä/empty": "", "l
 
 async function startRing(machine: Machine): Promise<readonly [ServerProcess, ServerProcess]> {
   await Deno.writeTextFile(machine.path("secret"), secretKey, { mode: 0o600 });
-  const [first, second] = await machine.startRing(2, ["--secret-file", machine.path("secret")]);
+  const [first, second] = await machine.startRing(2, ["--secret-file", machine.path("secret"), "--site", "/"]);
   if (first === undefined || second === undefined) throw new Error("There is no server");
   await makeFiles(machine.path("site"), files);
   return [first, second];

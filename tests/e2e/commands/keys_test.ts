@@ -9,7 +9,7 @@ testOnMachine("a key works at every server until it is removed", async (machine)
   const path = machine.path("ring.secret");
   await Deno.writeTextFile(path, (await machine.run(["secret"])).stdout, { mode: 0o600 });
   const flags = ["--secret-file", path];
-  const [first, second] = await machine.startRing(2, flags);
+  const [first, second] = await machine.startRing(2, [...flags, "--site", "/"]);
   if (first === undefined || second === undefined) throw new Error("There is no ring");
   const key = (...words: readonly string[]) => machine.run(["key", ...words, ...first.clientFlags, ...flags]);
 

@@ -40,7 +40,7 @@ testOnMachine("a folder moves into a bucket, and back, and can be mounted again"
     return { flags: ["--secret-file", path], secret: (await Deno.readTextFile(path)).trim() };
   };
   const [own, other] = [await secretIn("own.secret"), await secretIn("other.secret")];
-  const [first, second] = await machine.startRing(2, own.flags);
+  const [first, second] = await machine.startRing(2, [...own.flags, "--site", "/"]);
   const store = await machine.startServer(["--port", "4143", ...other.flags]);
   if (first === undefined || second === undefined) {
     throw new Error("There are no servers");

@@ -48,11 +48,20 @@ class Doors {
   }
 
   async runWithNotes(...args: readonly string[]): Promise<{ stdout: string; stderr: string }> {
-    const [host = "", port = ""] = this.ring.server().address.split(":");
-    const flags = ["--ip", host, "--port", port, "--secret-file", this.machine.path("secret")];
-    const { code, stdout, stderr } = await this.machine.run([...args, ...flags]);
+    const { code, stdout, stderr } = await this.#run(args);
     assertEquals(code, 0, `ring ${args.join(" ")}: ${stderr}`);
     return { stdout, stderr };
+  }
+
+  /** Runs a command that has to be refused, as a file would lose its password. */
+  async runRefused(...args: readonly string[]): Promise<void> {
+    const { code, stderr } = await this.#run(args);
+    assertEquals([code, stderr.includes("would lose its password")], [1, true], stderr);
+  }
+
+  #run(args: readonly string[]): ReturnType<Machine["run"]> {
+    const [host = "", port = ""] = this.ring.server().address.split(":");
+    return this.machine.run([...args, "--ip", host, "--port", port, "--secret-file", this.machine.path("secret")]);
   }
 
   /** The ID of the last command. */
@@ -217,7 +226,7 @@ const cases: readonly Case[] = [
       assertEquals(await doors.status(`${s}/index.html`), 401);
       await doors.restore(`${s}/index.html`);
     },
-    ({ s }) => ({ [`${s}/index.html`]: 200 }),
+    ({ s }) => ({ [`${s}/index.html`]: 401 }),
   ],
   [
     "CopyObject, also of an older version",
@@ -238,12 +247,12 @@ const cases: readonly Case[] = [
     async (doors, { b, s }) => {
       await doors.run("move", `${b}/2026/`, `${s}/2026/`);
       await doors.run("move", `${b}/`, `${b}-new/`);
-      await doors.run("move", `${s}/club/`, `${s}-club/`);
+      await doors.runRefused("move", `${s}/club/`, `${s}-club/`);
     },
     ({ b, s }) => ({
       [`${s}/2026/may.txt`]: 401,
       [`${b}-new/a.txt`]: 401,
-      [`${s}-club/plan.txt`]: 401,
+      [`${s}/club/plan.txt`]: 401,
       [`${s}/index.html`]: 200,
     }),
   ],
@@ -369,52 +378,13 @@ const cases: readonly Case[] = [
     ({ b, s }) => ({ [`${b}/a.txt`]: 401, [`${s}/index.html`]: 200 }),
   ],
   [
-    "files that leave a folder with a password and come back: the password opens them again",
-    async (doors, { s }) => {
-      const [club, away] = [`${s}/club/`, `${s}-away/`];
-      const move = (from: string, to: string) => doors.send(`MOVE /${from}`, { Destination: `/${to}` });
-      await doors.send(`PUT /${club}sub/b.txt`, { body: "plan B" });
-      const statuses = async (...names: readonly string[]) => {
-        const found = [];
-        for (const name of names) found.push(await doors.status(name, ada));
-        return found;
-      };
-      // The second time, there are tombstones of the first.
-      for (let times = 0; times < 2; times++) {
-        await doors.run("move", club, away);
-        assertEquals(await statuses(`${away}plan.txt`, `${away}sub/b.txt`), [401, 401]);
-        await doors.run("move", away, `${s}-again/`);
-        await doors.run("move", `${s}-again/`, club);
-        assertEquals(await statuses(`${club}plan.txt`, `${club}sub/b.txt`), [200, 200]);
-        await move(`${club}sub/`, `${s}/sub/`);
-        assertEquals(await statuses(`${s}/sub/b.txt`), [401]);
-        await move(`${s}/sub/`, `${club}sub/`);
-        assertEquals(await statuses(`${club}sub/b.txt`), [200]);
-        await move(`${club}plan.txt`, `${s}/plan.txt`);
-        assertEquals(await statuses(`${s}/plan.txt`), [401]);
-        await move(`${s}/plan.txt`, `${club}plan.txt`);
-        assertEquals(await statuses(`${club}plan.txt`), [200]);
-      }
-    },
-    ({ s }) => ({ [`${s}/club/plan.txt`]: 401, [`${s}/club/sub/b.txt`]: 401 }),
-  ],
-  [
-    "files that come back from a folder that somebody has made private on purpose",
+    "files that come back from a private folder",
     async (doors, { b, s }) => {
-      const [club, away] = [`${s}/club/`, `${s}-away`];
-      await doors.run("move", club, `${away}/`);
-      await doors.sign(`PUT /${away}?acl`, { "x-amz-acl": "private" });
-      await doors.run("move", `${away}/`, club);
-      assertEquals(await doors.status(`${club}plan.txt`, ada), 401);
-      // A page that was hidden in a private bucket.
-      await doors.send(`MOVE /${s}/index.html`, { Destination: `/${b}/index.html` });
-      await doors.send(`MOVE /${b}/index.html`, { Destination: `/${s}/index.html` });
-      // A file with new content was never in the folder with the password.
-      await doors.send(`PUT /${club}new.txt`, { body: "new" });
-      await doors.send(`MOVE /${club}new.txt`, { Destination: `/${s}/new.txt` });
-      await doors.send(`PUT /${s}/new.txt`, { body: "newer" });
-      await doors.send(`MOVE /${s}/new.txt`, { Destination: `/${club}new.txt` });
-      assertEquals(await doors.status(`${club}new.txt`, ada), 401);
+      for (const name of ["index.html", "club/plan.txt"]) {
+        await doors.send(`MOVE /${s}/${name}`, { Destination: `/${b}/away` });
+        await doors.send(`MOVE /${b}/away`, { Destination: `/${s}/${name}` });
+      }
+      assertEquals(await doors.status(`${s}/club/plan.txt`, ada), 401);
     },
     ({ s }) => ({ [`${s}/club/plan.txt`]: 401, [`${s}/index.html`]: 401 }),
   ],
@@ -422,7 +392,9 @@ const cases: readonly Case[] = [
     "restore of a file whose password is gone",
     async (doors, { s }) => {
       await doors.run("delete", `${s}/`);
-      await doors.run("restore", `${s}/club/plan.txt`, "--at", await doors.last());
+      const deletion = await doors.last();
+      await doors.runRefused("restore", `${s}/club/plan.txt`, "--at", deletion);
+      await doors.run("restore", `${s}/`, "--at", deletion);
     },
     ({ s }) => ({ [`${s}/club/plan.txt`]: 401 }),
   ],
@@ -459,9 +431,9 @@ const cases: readonly Case[] = [
       await doors.send(`DELETE /${s}/club/plan.txt`);
       await doors.send(`PUT /${s}/_headers`, { body: "" });
       await doors.run("restore", `${s}/team/`, "--from", `old-${s}/`);
-      await doors.run("restore", `${s}/club/`, "--from", `old-${s}/`);
+      await doors.runRefused("restore", `${s}/club/`, "--from", `old-${s}/`);
     },
-    ({ s }) => ({ [`${s}/team/a.txt`]: 401, [`${s}/club/plan.txt`]: 401, [`${s}/index.html`]: 200 }),
+    ({ s }) => ({ [`${s}/team/a.txt`]: 401, [`${s}/index.html`]: 200 }),
   ],
   [
     "a backup whose _headers lacks the password of newer files",
@@ -471,11 +443,10 @@ const cases: readonly Case[] = [
       for (const name of ["new.txt", "club/new.txt"]) {
         await doors.send(`PUT /${s}/${name}`, { body: "new" });
       }
-      const said = await doors.run("restore", `${s}/`, "--from", `early-${s}/`);
-      assertStringIncludes(said, `still private: ${s}/new.txt`);
+      await doors.runRefused("restore", `${s}/`, "--from", `early-${s}/`, "--yes");
       assertEquals(await doors.status(`${s}/club/new.txt`, ada), 200);
     },
-    ({ s }) => ({ [`${s}/new.txt`]: 401, [`${s}/index.html`]: 200 }),
+    ({ s }) => ({ [`${s}/new.txt`]: 401, [`${s}/index.html`]: 401 }),
   ],
   [
     "a download, which a password opens only where it has come from",

@@ -84,7 +84,7 @@ testOnMachine("a private file stays private when many named files replace it", a
   const path = machine.path("ring.secret");
   await Deno.writeTextFile(path, (await machine.run(["secret"])).stdout, { mode: 0o600 });
   const flags = ["--secret-file", path];
-  const server = await prepare(machine, { existing: "7.txt", flags });
+  const server = await prepare(machine, { existing: "7.txt", flags: [...flags, "--site", "/"] });
   for (const words of [["private", "7.txt"], ["put", ...names]]) {
     const { code, stderr } = await machine.run([...words, ...server.clientFlags, ...flags]);
     assertEquals(code, 0, stderr);

@@ -165,7 +165,7 @@ const scenes: Readonly<Record<string, Scene>> = {
   },
   "reference/site-folder.md": {
     async start(reader) {
-      await reader.startRing("");
+      await reader.startRing("--site /");
       reader.save({ ...site, ...photos, "cv.pdf": "my life" });
       await reader.run("ring sync site/", "ring private photos/", "ring put photos cv.pdf");
     },

@@ -109,7 +109,7 @@ export class Reader implements AsyncDisposable {
   }
 
   /** Starts two servers on the next machines, and lets the laptop join them. */
-  async startRing(flags = "--site www/"): Promise<void> {
+  async startRing(flags = ""): Promise<void> {
     const invitation = /\S+\/\w{36}/;
     const first = await this.type(`ring server --ip ${this.#freeHosts[0]?.[1]} ${flags}`);
     const text = await eventually(() => invitation.exec(first.lines().join("\n"))?.[0], { withinMs });

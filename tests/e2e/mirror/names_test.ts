@@ -74,12 +74,12 @@ testOnRing("a file may become a folder, and a folder a file", async (ring) => {
   assert(!/ring: (?!Everybody can read)/.test(a.output + b.output), a.output + b.output);
 });
 
-/** Starts a server with a secret. Returns it with the flags that name the secret. */
+/** Starts a server with a secret and no site folder. Returns it with the flags of a client and of a public mirror. */
 async function startWithSecret(machine: Machine) {
   const path = machine.path("ring.secret");
   await Deno.writeTextFile(path, (await machine.run(["secret"])).stdout, { mode: 0o600 });
   const flags = ["--secret-file", path];
-  return { server: await machine.startServer(flags), flags };
+  return { server: await machine.startServer([...flags, "--site", "/"]), flags, mirror: [...flags, "--to", "/"] };
 }
 
 /** The text that everybody gets over HTTP; `undefined` if the file is private or missing. */
@@ -90,8 +90,8 @@ async function readPublic(server: ServerProcess, name: string): Promise<string |
 }
 
 testOnMachine("a private file stays private when it is saved, moved or made executable", async (machine) => {
-  const { server, flags } = await startWithSecret(machine);
-  await using a = new MirroredFolder(machine, "a", { flags });
+  const { server, flags, mirror } = await startWithSecret(machine);
+  await using a = new MirroredFolder(machine, "a", { flags: mirror });
   a.save({ "closed/a.txt": "a", "closed/large.txt": "large".repeat(1_000_000) });
   a.save({ "single.txt": "single", "open.txt": "open" });
   await a.start(server);
@@ -110,13 +110,13 @@ testOnMachine("a private file stays private when it is saved, moved or made exec
 });
 
 testOnMachine("a renamed file stays private, even if its old name has changed too", async (machine) => {
-  const { server, flags } = await startWithSecret(machine);
+  const { server, flags, mirror } = await startWithSecret(machine);
   const ring = async (...words: readonly string[]) => {
     const args = [...words, ...server.clientFlags, ...flags];
     const { code, stderr } = await machine.run(args, { stdin: "theirs" });
     assertEquals(code, 0, stderr);
   };
-  await using a = new MirroredFolder(machine, "a", { flags });
+  await using a = new MirroredFolder(machine, "a", { flags: mirror });
   const names = ["closed", "changed", "deleted", "rotated", "gone/file", "open"];
   a.save(Object.fromEntries(names.map((name) => [name, name])));
   a.save({ "pay/same": "same", "pay/edited": "edited" });
@@ -139,7 +139,7 @@ testOnMachine("a renamed file stays private, even if its old name has changed to
 
   const texts = await Promise.all(names.map((name) => readPublic(server, newName(name))));
   assertEquals(texts.filter((text) => text !== undefined), ["open"]);
-  await using b = await MirroredFolder.start(machine, "b", { server, flags });
+  await using b = await MirroredFolder.start(machine, "b", { server, flags: mirror });
   await b.gets(Object.fromEntries(names.map((name) => [newName(name), name])));
   for (const folder of [a, b]) {
     await folder.gets({ "changed": "theirs", "rotated": "the next one", "deleted": undefined });
@@ -152,8 +152,8 @@ testOnMachine("a renamed file stays private, even if its old name has changed to
 });
 
 testOnMachine("a private log stays private when it is rotated", async (machine) => {
-  const { server, flags } = await startWithSecret(machine);
-  await using a = new MirroredFolder(machine, "a", { flags });
+  const { server, flags, mirror } = await startWithSecret(machine);
+  await using a = new MirroredFolder(machine, "a", { flags: mirror });
   const texts = { "small": "small", "large": "large".repeat(1_000_000), "open": "open" };
   a.save(texts);
   await a.start(server);
@@ -174,8 +174,8 @@ testOnMachine("a private log stays private when it is rotated", async (machine) 
 });
 
 testOnMachine("a file stays private if it is closed and rotated while the mirror sleeps", async (machine) => {
-  const { server, flags } = await startWithSecret(machine);
-  await using a = new MirroredFolder(machine, "a", { flags });
+  const { server, flags, mirror } = await startWithSecret(machine);
+  await using a = new MirroredFolder(machine, "a", { flags: mirror });
   const names = ["a", "b", "c", "d", "e", "f", "g", "h"];
   for (const name of names) a.save({ [name]: name });
   await a.start(server);

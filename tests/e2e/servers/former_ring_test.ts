@@ -9,6 +9,7 @@ import { needsProgram, webUrl } from "../web_front.ts";
 const secret = Secret.generate();
 const env = { RING_SECRET: secret };
 const trialFlags = ["--data", "trial", "--port", "4050"];
+const wholeSite = ["--site", "/"];
 
 async function send(server: ServerProcess, line: string, password = secret): Promise<number> {
   const [method = "", name = "", body] = line.split(" ");
@@ -32,9 +33,9 @@ const [untouched, merged] = [["live", "live", 404], ["trial", 404, "trial"]];
 
 /** Starts a ring with a site, and leaves the newer files of a trial in a folder. Returns the flag to join the site. */
 async function prepare(machine: Machine, trialEnv: Readonly<Record<string, string>> = {}) {
-  const live = await machine.startServer(["--data", "live"], { env });
+  const live = await machine.startServer(["--data", "live", ...wholeSite], { env });
   for (const name of ["index.html", "about.html"]) await send(live, `PUT ${name} live`);
-  const trial = await machine.startServer(trialFlags, { env: trialEnv });
+  const trial = await machine.startServer([...trialFlags, ...wholeSite], { env: trialEnv });
   const lines = ["PUT index.html trial", "PUT diary.txt trial", "PUT about.html trial"];
   for (const line of [...lines, "DELETE about.html"]) await send(trial, line, trialEnv.RING_SECRET);
   await trial.stop("SIGTERM");
@@ -89,7 +90,7 @@ for (const [answer, expected] of [["y", merged], ["", untouched]] as const) {
 
 testOnMachine("a server returns to its ring with a new invitation after the secret has changed", async (machine) => {
   const old = { RING_SECRET: Secret.generate() };
-  const first = await machine.startServer(["--data", "live"], { env: old });
+  const first = await machine.startServer(["--data", "live", ...wholeSite], { env: old });
   const second = await machine.startServer([...trialFlags, "--prev-port", "4043"], { env: old });
   await first.stop("SIGTERM");
   await eventually(async () => await send(second, "PUT diary.txt away", old.RING_SECRET) === 201);
@@ -102,7 +103,7 @@ testOnMachine("a server returns to its ring with a new invitation after the secr
 });
 
 testOnMachine("a server uses RING_SECRET, unless it has another secret", async (machine) => {
-  const first = await machine.startServer([], { env: { ...env, RING_PRIVAT: "true" } });
+  const first = await machine.startServer(wholeSite, { env: { ...env, RING_PRIVAT: "true" } });
   assertEquals([await send(first, "PUT a a", "wrong"), await send(first, "PUT a a")], [401, 201]);
   assertMatch(first.stderr, /RING_PRIVAT is unknown.*did you mean RING_PRIVATE\?/);
   await first.stop("SIGTERM");
@@ -123,11 +124,7 @@ testOnMachine("a trial that gets a secret is not called a new ring", async (mach
   assert(!again.stderr.includes("This is a new ring"), again.stderr);
 });
 
-testOnMachine("a server that makes a secret says who can read, unless a flag has decided that", async (machine) => {
-  const cases = [[[], true], [["--site", "www/"], false], [["--private"], false]] as const;
-  for (const [index, [flags, isOpen]] of cases.entries()) {
-    const server = await machine.startServer(["--advertise", "10.77.0.1", "--data", `data${index}`, ...flags]);
-    await server.stop("SIGTERM");
-    assertEquals(/Everybody who reaches this server can read.*--site www\//.test(server.stderr), isOpen, server.stderr);
-  }
+testOnMachine("a server that makes a secret says what visitors read", async (machine) => {
+  const server = await machine.startServer(["--advertise", "10.77.0.1"]);
+  await eventually(() => server.stderr.includes("Visitors read www/, and nothing else"));
 });

@@ -19,7 +19,7 @@ testOnMachine(
   "three servers with the same secret form a ring, which refuses clients without the secret",
   async (machine) => {
     const flags = await makeSecret(machine, "ring.secret");
-    const [first, second] = await machine.startRing(3, flags);
+    const [first, second] = await machine.startRing(3, [...flags, "--site", "/"]);
     if (first === undefined || second === undefined) throw new Error("There is no ring");
     await Deno.writeTextFile(machine.path("a.txt"), "abc");
     const put = await first.runClient(["--put", machine.path("a.txt"), ...flags]);

@@ -18,7 +18,7 @@ export interface Http2Site {
   put(name: string, body: BodyInit): Promise<void>;
 }
 
-/** Starts the server, with further `flags`. Its site takes uploads only if they have no `--site`. */
+/** Starts the server, with further `flags`. Unless they have `--site`, the whole ring is the site. */
 export async function startHttp2Site(
   machine: Machine,
   { flags = [], ...options }: ServerOptions & { readonly flags?: readonly string[] } = {},
@@ -28,7 +28,8 @@ export async function startHttp2Site(
   const files = { secret, ...await authority.issue("a", { hosts: [`IP:${host}`] }) };
   for (const [name, text] of Object.entries(files)) await Deno.writeTextFile(machine.path(name), text, { mode: 0o600 });
   const usual = "--http2 --secret-file secret --tls-cert certificate --tls-key key".split(" ");
-  const server = await machine.startServer([...usual, ...flags], options);
+  const site = flags.includes("--site") ? [] : ["--site", "/"];
+  const server = await machine.startServer([...usual, ...site, ...flags], options);
   const headers = { Authorization: `Bearer ${secret}` };
   const caCerts = [authority.certificate];
   const folder = flags.includes("--site") ? `https://${host}:9043/www/` : `https://${host}:${port}/`;
