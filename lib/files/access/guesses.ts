@@ -11,11 +11,11 @@ import { findRecord } from "../client_file.ts";
 import { findProtection } from "./listed_readers.ts";
 import { rulesAfter } from "./readers.ts";
 import type { SiteRules } from "./site_rules.ts";
-import type { Write } from "./write_intent.ts";
+import type { Writes } from "./write_intent.ts";
 
 /** The writes of files in a change. */
 interface PlannedFiles {
-  readonly writes: readonly Write[];
+  readonly writes: Writes;
   /** The lines that have a permission, as they are stored. */
   readonly marks: readonly ListedFile[];
   readonly before: SiteRules;
@@ -34,7 +34,7 @@ export async function findSuspect(backend: Files, change: PlannedFiles): Promise
 async function findProgramData(backend: Files, change: PlannedFiles): Promise<Refused | undefined> {
   const { writes, marks, privacy, privacy: { site }, single, hasSecret } = change;
   let rules: SiteRules | undefined;
-  for (const { line, line: { name }, intent, sources } of hasSecret ? writes : []) {
+  for (const { line, line: { name }, intent, sources } of hasSecret ? writes() : []) {
     // Where the site is `/`, an ACL decides.
     const isUpload = intent.type === "upload" || (intent.type === "setAccess" && site !== undefined);
     if (!isUpload || sources.length > 0 || !isProgramFile(line, single)) continue;
@@ -68,14 +68,15 @@ async function findRenamed(backend: Files, change: PlannedFiles): Promise<Refuse
   const { writes, marks, before, privacy } = change;
   if (privacy.site !== undefined) return undefined;
   const [deleted, turns] = [new Map<string | undefined, { name: string; closed: string }>(), new Turns()];
-  for (const { intent, here } of writes) {
-    if (intent.type !== "delete" || !here?.size || here.deleted || isHeadersFile(here.name)) continue;
+  for (const { here } of writes().filter(({ intent }) => intent.type === "delete")) {
     if (turns.isOver) await turns.share();
+    if (!here?.size || here.deleted || isHeadersFile(here.name)) continue;
     const closed = await before.folders.find(here.name);
     if (typeof closed === "string") deleted.set(here.sha256, { name: here.name, closed });
   }
   let rules: SiteRules | undefined;
-  for (const { line, line: { name }, intent, here } of deleted.size === 0 ? [] : writes) {
+  for (const { line, line: { name }, intent, here } of deleted.size === 0 ? [] : writes()) {
+    if (turns.isOver) await turns.share();
     const old = intent.type === "upload" && factOf(line, "putBy") === "sync" ? deleted.get(line.sha256) : undefined;
     if (old === undefined || (here !== undefined && !here.deleted)) continue;
     rules ??= await rulesAfter(backend, [...marks, ...headersIn(writes)]);
@@ -89,6 +90,6 @@ async function findRenamed(backend: Files, change: PlannedFiles): Promise<Refuse
   return undefined;
 }
 
-function headersIn(writes: readonly Write[]): readonly ListedFile[] {
-  return writes.map(({ line }) => line).filter(({ name }) => isHeadersFile(name));
+function headersIn(writes: Writes): Iterable<ListedFile> {
+  return writes().map(({ line }) => line).filter(({ name }) => isHeadersFile(name));
 }

@@ -25,11 +25,11 @@ import { type Permission, type Permissions, withPermission } from "./permission.
 import { aclOf, deletedFoldersOf, markerOf, stillHolding } from "./private_folders.ts";
 import { isCovered, rulesAfter } from "./readers.ts";
 import { readersAt, type SiteRules } from "./site_rules.ts";
-import type { Write } from "./write_intent.ts";
+import type { Write, Writes } from "./write_intent.ts";
 
 /** The writes of a change, and the state before it. */
 interface MarkedChange {
-  readonly writes: readonly Write[];
+  readonly writes: Writes;
   /** Looks up the records that the writes replace. */
   readonly newest: Files["look"];
   readonly rules: SiteRules;
@@ -38,6 +38,7 @@ interface MarkedChange {
 }
 
 const marked: Permission = { acl: "private" };
+const unmarked: Permission = {};
 
 /** The permission of the next marker of a private folder. Only with `was` does a tombstone close (`isClosing`). */
 const stillMarked: Permission = { acl: "private", was: { private: 0 } };
@@ -54,7 +55,9 @@ export async function planMarks(backend: Files, change: MarkedChange): Promise<P
   const { writes, isSingle } = change;
   const folders = await planFolders(backend, change);
   const markers = [...folders].map(([folder, permission]) => withPermission(markerLine(folder, "private"), permission));
-  const headers = writes.map(({ line }) => line).filter(({ name }) => isHeadersFile(name) && hasRecords(backend, name));
+  const headers = writes().map(({ line }) => line).filter(({ name }) =>
+    isHeadersFile(name) && hasRecords(backend, name)
+  ).toArray();
   const after = markers.length + headers.length === 0
     ? change.rules
     : await rulesAfter(backend, [...markers, ...headers]);
@@ -63,7 +66,7 @@ export async function planMarks(backend: Files, change: MarkedChange): Promise<P
   const closedSince = new Set<string>();
   for (const marker of markers) added.set(marker.name, marker);
   const turns = new Turns();
-  for (const write of writes) {
+  for (const write of writes()) {
     if (turns.isOver) await turns.share();
     const { line, line: { name }, here, intent, sources } = write;
     const place = placeOf(name);
@@ -89,7 +92,8 @@ export async function planMarks(backend: Files, change: MarkedChange): Promise<P
       if (intent.type === "setAccess" && intent.keepsContent && aclOf(here) !== "private") closed.push(name);
     }
   }
-  const requested = writes.filter(isRequest).map(({ line }) => line).filter((line) => aclOf(line) === "private");
+  const requested = writes().filter(isRequest).map(({ line }) => line).filter((line) => aclOf(line) === "private")
+    .toArray();
   const ended = isSingle ? [] : await endExceptions(backend, { markers: requested, writes });
   const unasked = new Set(markers.map(({ name }) => name)).difference(new Set(requested.map(({ name }) => name)));
   const newFolders = [...unasked].filter((name) => !isLiveMark(change.newest(name))).flatMap((name) =>
@@ -108,14 +112,14 @@ async function planFolders(backend: Files, change: MarkedChange): Promise<Readon
   const { writes, newest, rules, isSingle } = change;
   const [folders, listed, parents] = [new Map<string, Permission>(), new Map<string, ListedFile>(), new Set<string>()];
   const turns = new Turns();
-  for (const write of writes) {
+  for (const write of writes()) {
     if (turns.isOver) await turns.share();
-    const { line, here } = write;
+    const { line } = write;
     const place = placeOf(line.name);
     if (place !== undefined && line.sha256 !== undefined) parents.add(folderAbove(place));
     if (!place?.endsWith("/")) continue;
     listed.set(place, line);
-    if (!isRequest(write) && await staysPrivate(backend, here)) folders.set(place, stillMarked);
+    if (!isRequest(write) && await staysPrivate(backend, write.here)) folders.set(place, stillMarked);
     else if (line.sha256 !== undefined && aclOf(line) === "private") folders.set(place, marked);
   }
   // A deleted private folder gets its marker again with its first file, as a backup has no tombstones.
@@ -124,7 +128,7 @@ async function planFolders(backend: Files, change: MarkedChange): Promise<Readon
     if (!listed.has(folder) && marker?.deleted && await staysPrivate(backend, marker)) folders.set(folder, stillMarked);
   }
   const areNew = new Map<string, boolean>();
-  for (const { line: { name }, sources: [source] } of isSingle ? [] : writes) {
+  for (const { line: { name }, sources: [source] } of isSingle ? [] : writes()) {
     if (source === undefined || placeOf(name) !== name || !hasRecords(backend, name)) continue;
     if (turns.isOver) await turns.share();
     const from = await rules.folders.find(folderAbove(source.name));
@@ -179,7 +183,7 @@ async function permissionOfFile(
   }
   if (keepsException(backend, write)) return { acl: "public-read", staysPrivate: factOf(line, "staysPrivate") };
   if (isMarked(here)) return marked;
-  if (intent.type === "delete") return {};
+  if (intent.type === "delete") return unmarked;
   if (intent.type !== "copy" && aclOf(line) === "private") return marked;
   const limits = [line.readers?.isPrivate ? stillHolding(backend, line.readers) : undefined];
   const { stamp } = sources.length === 0 ? factOf(line, "restores") ?? {} : {};
@@ -192,9 +196,9 @@ async function permissionOfFile(
     if (await isPublishing(backend, { source, name: line.name, rules: before })) limits.push(nobody);
   }
   const asked = limits.filter((readers) => readers?.isPrivate);
-  if (asked.length === 0) return {};
+  if (asked.length === 0) return unmarked;
   const guard = placeOf(line.name) === undefined ? undefined : await after.guardOf(line.name);
-  return asked.every((readers) => readers && isCovered(readers, guard)) ? {} : marked;
+  return asked.every((readers) => readers && isCovered(readers, guard)) ? unmarked : marked;
 }
 
 /** The folder of a restored version, if that has become private after the version was written. */
@@ -283,15 +287,15 @@ function keepsException(backend: Files, { line, here, intent, sources }: Write):
 /** The lines that end `public-read` in the folders of these markers. */
 async function endExceptions(
   backend: Files,
-  { markers, writes }: { markers: readonly ListedFile[]; writes: readonly Write[] },
+  { markers, writes }: { markers: readonly ListedFile[]; writes: Writes },
 ): Promise<readonly ListedFile[]> {
   if (markers.length === 0) return [];
-  const [names, lines] = [new Set(writes.map(({ line }) => line.name)), new Map<string, ListedFile>()];
+  const [names, lines] = [new Set(writes().map(({ line }) => line.name)), new Map<string, ListedFile>()];
   for (const prefix of markers.flatMap(({ name }) => placeOf(name) ?? [])) {
     for await (const record of hasRecords(backend, prefix) ? walk(backend, { prefix }) : []) {
       if (!isInRing(record) || aclOf(record) !== "public-read" || names.has(record.name)) continue;
       const line = { ...lineOfRecord(record), replaces: record.stamp };
-      lines.set(record.name, withPermission(line, isMarked(record) ? marked : {}));
+      lines.set(record.name, withPermission(line, isMarked(record) ? marked : unmarked));
     }
   }
   return [...lines.values()];

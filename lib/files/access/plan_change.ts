@@ -25,7 +25,7 @@ import { isTooLong, type Permission, type Permissions, withPermission } from "./
 import { withPutBy } from "./put_by.ts";
 import type { ReaderFinder } from "./readers.ts";
 import { findClosedMeanwhile, planInSite } from "./site_folder.ts";
-import { decodeWrite, type Write } from "./write_intent.ts";
+import { Write, type Writes } from "./write_intent.ts";
 
 /** A change, and the state that decides about it. */
 export interface Change {
@@ -53,20 +53,16 @@ export async function planChange(backend: Files, change: Change): Promise<Planne
   const { files, privacy, single, finder } = change;
   const newest = await findNewest(backend, files);
   if ("status" in newest) return newest;
-  const [writes, turns]: [Write[], Turns] = [[], new Turns()];
-  for (const [index, { name }] of files.entries()) {
-    if (turns.isOver) await turns.share();
-    writes.push(decodeWrite(files, { index, here: newest(name), single }));
-  }
+  const writes: Writes = () => files.keys().map((index) => new Write(files, { index, newest, single }));
   const permissions = privacy.site === undefined
     ? await planMarks(backend, { writes, newest, rules: finder.rules, isSingle: single !== undefined })
     : await planInSite(backend, { writes, privacy });
   if ("status" in permissions) return permissions;
   const { byIndex, ...rest } = permissions;
-  const lines: ListedFile[] = [];
-  for (const [index, write] of writes.entries()) {
+  const [lines, turns]: [ListedFile[], Turns] = [[], new Turns()];
+  for (const write of writes()) {
     if (turns.isOver) await turns.share();
-    const permission = byIndex[index];
+    const permission = byIndex[lines.length];
     const line = permission === undefined ? write.line : await storedLine(backend, { write, permission, change });
     if (permission !== undefined && isTooLong(line)) {
       return {
@@ -76,12 +72,18 @@ export async function planChange(backend: Files, change: Change): Promise<Planne
     }
     lines.push(line);
   }
-  const ofFiles = writes.filter(({ line: { name } }) => placeOf(name) === name);
+  const ofFiles: Writes = () => writes().filter(({ line: { name } }) => placeOf(name) === name);
   const marks = [...lines.filter((_, index) => byIndex[index]?.acl !== undefined), ...rest.added];
   const refusal = privacy.site !== undefined && backend.privacy.now.site === undefined
     ? await findClosedMeanwhile(backend, change)
     : await findSuspect(backend, { ...change, writes: ofFiles, marks, before: finder.rules }) ??
-      await findLostPassword(backend, { writes: ofFiles, marks, before: finder.rules, isSingle: single !== undefined });
+      await findLostPassword(backend, {
+        writes: ofFiles,
+        newest,
+        marks,
+        before: finder.rules,
+        isSingle: single !== undefined,
+      });
   return refusal ?? { ...rest, files: lines };
 }
 

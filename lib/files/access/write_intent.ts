@@ -6,7 +6,7 @@ import { subjectOf } from "../../protocol/internal_files/names.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { NameOptions, Source } from "../backend.ts";
+import type { Files, NameOptions, Source } from "../backend.ts";
 import type { FileChange } from "../change.ts";
 
 /** The purpose of a write. */
@@ -21,33 +21,50 @@ export type Intent =
   /** A request for a permission: `ring private`, `ring public`, or an ACL. It may come with new content. */
   | { readonly type: "setAccess"; readonly acl: Acl; readonly keepsContent: boolean };
 
+/**
+ * The writes of a change, in their order. Each call decodes them again: a small server has no memory for the records
+ * of the largest change.
+ */
+export type Writes = () => IteratorObject<Write>;
+
 /** The write of one file. */
-export interface Write {
+export class Write {
   readonly line: ListedFile;
-  /** The record or the tombstone that it replaces. */
-  readonly here: FileRecord | undefined;
   /** The files whose content it copies. */
   readonly sources: readonly Source[];
-  readonly intent: Intent;
+  readonly #newest: Files["look"];
+  readonly #single: NameOptions | undefined;
+  #found: { readonly here: FileRecord | undefined } | undefined;
+
+  /** Decodes the line `index` of a change. `single` are the options of a write that is no part of a change. */
+  constructor(
+    files: readonly FileChange[],
+    { index, newest, single }: { index: number; newest: Files["look"]; single: NameOptions | undefined },
+  ) {
+    this.line = files[index] ?? { name: "" };
+    this.sources = single?.sources ?? sourcesOf(files, index);
+    this.#newest = newest;
+    this.#single = single;
+  }
+
+  /** The record or the tombstone that it replaces. */
+  get here(): FileRecord | undefined {
+    return (this.#found ??= { here: this.#newest(this.line.name) }).here;
+  }
+
+  get intent(): Intent {
+    return decodeIntent(this, this.#single);
+  }
 }
 
-/** Decodes the line `index` of a change. `single` are the options of a write that is no part of a change. */
-export function decodeWrite(
-  files: readonly FileChange[],
-  { index, here, single }: { index: number; here: FileRecord | undefined; single: NameOptions | undefined },
-): Write {
-  const line = files[index] ?? { name: "" };
-  const sources = single?.sources ?? sourcesOf(files, index);
-  return { line, here, sources, intent: decodeIntent({ line, here, sources }, single) };
-}
-
-function decodeIntent({ line, here, sources }: Omit<Write, "intent">, { setsAcl = false }: NameOptions = {}): Intent {
+function decodeIntent(write: Write, { setsAcl = false }: NameOptions = {}): Intent {
+  const { line, sources } = write;
   if (line.sha256 === undefined) return { type: "delete" };
   const isRestore = factOf(line, "restores") !== undefined;
   const acl = factOf(line, "acl");
   if (acl !== undefined) {
     // Commands set a permission by listing the file's own content again.
-    const keepsContent = line.sha256 === here?.sha256 && !isRestore &&
+    const keepsContent = line.sha256 === write.here?.sha256 && !isRestore &&
       sources.every((source) => source.name.normalize() === line.name.normalize());
     // A legacy object keeps its permission when it becomes a file.
     const wasLegacyObject = sources.some((source) => subjectOf(source.name).type === "object");
