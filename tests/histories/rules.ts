@@ -134,7 +134,7 @@ export const rules = {
   /** No read succeeds with wrong bytes, also in ranges of a damaged file. */
   bytes: ({ result }: Evidence) => result.wrongBytes ?? [],
 
-  /** What asks for privacy is stored as private, or refused, and stays so until the owner opens it by name. */
+  /** A write asking for privacy is stored as private, or refused, and stays so until the owner opens it by name. */
   *privacy(evidence: Evidence) {
     const { model, after } = evidence;
     for (const file of model.files.values()) {

@@ -15,7 +15,7 @@ async function prepare(
   { existing, flags = [] }: { existing: string; flags?: readonly string[] },
 ): Promise<ServerProcess> {
   for (const name of names) await Deno.writeTextFile(machine.path(name), name);
-  const server = await machine.startServer(flags);
+  const server = await machine.startServer([...flags, "--site", "/"]);
   const put = await server.runClient(["--put", "-", "--as", existing, ...flags], { stdin: "old" });
   assertEquals(put.code, 0, put.stderr);
   return server;
@@ -84,7 +84,7 @@ testOnMachine("a private file stays private when many named files replace it", a
   const path = machine.path("ring.secret");
   await Deno.writeTextFile(path, (await machine.run(["secret"])).stdout, { mode: 0o600 });
   const flags = ["--secret-file", path];
-  const server = await prepare(machine, { existing: "7.txt", flags: [...flags, "--site", "/"] });
+  const server = await prepare(machine, { existing: "7.txt", flags });
   for (const words of [["private", "7.txt"], ["put", ...names]]) {
     const { code, stderr } = await machine.run([...words, ...server.clientFlags, ...flags]);
     assertEquals(code, 0, stderr);

@@ -203,7 +203,7 @@ testOnMachine("a mirror with a key has only the folders of the key", async (mach
   const [, password = ""] = /password (\S+)/.exec(added.stdout) ?? [];
   await Deno.writeTextFile(key, password, { mode: 0o600 });
   assertEquals((await machine.run(["private", "photos/a.txt", ...flags])).code, 0);
-  await using a = await MirroredFolder.start(machine, "a", { server, flags: ["--secret-file", key] });
+  await using a = await MirroredFolder.start(machine, "a", { server, flags: ["--secret-file", key, "--to", "/"] });
   await a.gets({ "photos/a.txt": "a", "docs/b.txt": "b", "other/c.txt": undefined });
   a.save({ "docs/no.txt": "no" });
   await a.says(/the key ada may not write "\/docs\/no\.txt"/);

@@ -1,9 +1,9 @@
 /** An upgrade from the last release changes no URL and no reader of a file, also while an old server is in the ring. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import { cpSync } from "node:fs";
 import { lastRelease } from "../old_scripts/differences.ts";
 import { testReleases } from "./release.ts";
-import { type Access, Belongings, type Readers } from "./ring_access.ts";
+import { Access, Belongings, type Readers } from "./ring_access.ts";
 import { ringKinds } from "./ring_kinds.ts";
 
 const ofLastRelease = { only: [lastRelease] } as const;
@@ -104,3 +104,15 @@ for (const moment of ["before", "after"]) {
     ofLastRelease,
   );
 }
+
+testReleases("today's command loses no password at an old server", async (machine, released) => {
+  const belongings = new Belongings(machine);
+  const old = await belongings.start([], released);
+  const names = ["index.html", "staff/list.txt"];
+  await old.deploy(names, { headers: "/staff/*\n  Basic-Auth: grace:hopper\n" });
+  const today = new Access(belongings, old.server, {});
+  await today.deploy(names, { headers: "/staff/*\n  Basic-Auth: alan:turing\n" });
+  const withoutRule = () => today.deploy(names, { headers: "/*\n  X-Frame-Options: DENY\n" });
+  await assertRejects(withoutRule, Error, "Nothing was changed, as a password would end for ");
+  assertEquals(await old.findOpen(), ["index.html"]);
+}, ofLastRelease);

@@ -13,13 +13,13 @@ testOnMachine("a server with --domain gets a certificate, and serves the site on
   const plainPort = freePort(ip);
   await using pebble = await Pebble.start({ ip, httpPort: plainPort });
   const server = await machine.startServer([
-    ...["--domain", "example.org", "--agree", "--email", "ada@example.org", "--hsts", "30d"],
+    ...["--domain", "example.org=site/", "--agree", "--email", "ada@example.org", "--hsts", "30d", "--site", "/"],
     ...["--acme", pebble.url, "--acme-ca", pebble.authorityPath],
     ...["--http-ip", ip, "--http-port", "0", "--plain-port", `${plainPort}`],
   ]);
   await Deno.mkdir(machine.path("public"));
   await Deno.writeTextFile(machine.path("public/index.html"), "the site");
-  const put = await server.runClient(["--sync", "public"]);
+  const put = await server.runClient(["--sync", "public", "--to", "site/"]);
   assertEquals(put.code, 0, put.stderr);
   await eventually(() => server.stderr.includes("HTTPS uses a certificate that is valid until"), {
     what: "a certificate",
@@ -32,7 +32,7 @@ testOnMachine("a server with --domain gets a certificate, and serves the site on
   const status = await server.runClient(["--status"]);
   assertMatch(status.stdout, /^https {4}its certificate is valid until 20\d\d-/m);
   // A sync of the whole ring does not delete the certificate.
-  const all = await server.runClient(["--sync", "public", "--to", "/", "--yes"]);
+  const all = await server.runClient(["--sync", "public", "--yes"]);
   assertEquals(all.code, 0, all.stderr);
   assertEquals(all.stdout.includes("certificates"), false);
 }, needsPebble);

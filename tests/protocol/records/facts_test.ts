@@ -2,6 +2,7 @@ import { assertEquals } from "@std/assert";
 import { factOf, type Facts, factsOf, withFacts } from "../../../lib/protocol/records/facts.ts";
 
 const all: Required<Facts> = {
+  ownerOnly: true,
   login: "0123456789ab",
   by: "::1",
   command: "m3xk2j9a0b",

@@ -6,7 +6,6 @@ import { ReaderMap } from "../../../lib/client/reader_map.ts";
 import type { Acl } from "../../../lib/protocol/records/facts.ts";
 import { findMeantAmong } from "../../../lib/sync/access/meant_place.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
-import { useTerminal } from "../../cli/terminal.ts";
 
 const password = "/members/*\n  Basic-Auth: ada:wonder\n";
 
