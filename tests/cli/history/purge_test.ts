@@ -33,7 +33,7 @@ testWithoutSite("the command that a purge prints removes the copy of a mirror", 
   await purge(context, { name: "docs/my tax/2026.txt", yes: false });
   assert(!context.output.includes("music"), context.output);
   await owner.run("purge docs/key.txt");
-  await owner.mirrorOnce("~/docs --to /");
+  await owner.mirrorOnce("~/docs");
   assertEquals(asideTexts(owner.path("docs")), ["key.txt: key", "my tax/2026.txt: tax"]);
   if (needs("run").ignore || Deno.build.os === "windows") return;
   await new Deno.Command("sh", { args: ["-c", /rm -r .*/.exec(context.output)?.[0] ?? ""] }).output();
