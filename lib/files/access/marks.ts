@@ -92,10 +92,15 @@ export async function planMarks(backend: Files, change: MarkedChange): Promise<P
       if (intent.type === "setAccess" && intent.keepsContent && aclOf(here) !== "private") closed.push(name);
     }
   }
-  const requested = writes().filter(isRequest).map(({ line }) => line).filter((line) => aclOf(line) === "private")
+  const closing = writes().filter(({ line }) => placeOf(line.name)?.endsWith("/") && aclOf(line) === "private")
     .toArray();
+  const requested = closing.filter(isRequest).map(({ line }) => line);
   const ended = isSingle ? [] : await endExceptions(backend, { markers: requested, writes });
-  const unasked = new Set(markers.map(({ name }) => name)).difference(new Set(requested.map(({ name }) => name)));
+  // The restore of a backup expects its private folders, too.
+  const expected = closing.filter((write) => isRequest(write) || write.sources.length === 0).map(({ line }) =>
+    line.name
+  );
+  const unasked = new Set(markers.map(({ name }) => name)).difference(new Set(expected));
   const newFolders = [...unasked].filter((name) => !isLiveMark(change.newest(name))).flatMap((name) =>
     placeOf(name) ?? []
   );

@@ -79,8 +79,7 @@ testOnMachine("a ring that comes back from a backup is as it was", async (machin
   assertMatch(tested.stdout, /\nnas: 7 to restore, 0 unchanged, 0 damaged\n$/);
   assertEquals(await filesOf(other), []);
   const restored = await run(machine, other, "restore", "/", "--from", "nas");
-  assertEquals(restored.code, 0);
-  assertMatch(restored.stderr, /^ring: No visitor can read 4 files: "pay\/.*\n$/);
+  assertEquals([restored.code, restored.stderr], [0, ""]);
   assertEquals(await filesOf(other), await filesOf(ring));
   for (const [name, status] of [["pay/may.txt", 401], ["pay/open.txt", 200]] as const) {
     assertEquals([await statusOf(ring, name), await statusOf(other, name)], [status, status]);
