@@ -34,7 +34,7 @@ testOnMachine("ring on Windows, beside servers on Linux", async (machine, t) => 
   await using laptop = await Laptop.start();
   await Deno.writeTextFile(machine.path("secret"), (await machine.run(["secret"])).stdout);
   const secret = ["--secret-file", machine.path("secret")];
-  const servers = await machine.startRing(2, [...secret, "--check-interval", "5s"]);
+  const servers = await machine.startRing(2, [...secret, "--site", "/", "--check-interval", "5s"]);
   await waitForRing(servers);
   const flags = [...secret, ...servers[0]?.clientFlags ?? []];
   const linux = async (...words: readonly string[]) => {

@@ -25,7 +25,7 @@ interface Course {
 export async function compare(comparisons: ReadonlyMap<string, Comparison>, rounds: number): Promise<boolean> {
   const programs = new Set([...comparisons.values()].flatMap(({ programs }) => programs));
   await installMissing(programs);
-  using _ = useRealRings();
+  using _ = useRealRings({ RING_SITE: "/" });
   const loadBefore = loadAverage();
   const courses = [...comparisons].map(([name, comparison]) => prepare(name, comparison, rounds));
   const played = Math.max(...courses.map((course) => course.rounds));

@@ -33,7 +33,7 @@ export async function measureMount(): Promise<ReadonlyMap<string, number>> {
   const secret = Secret.generate();
   const flags = ["--secret-file", machine.path("secret")];
   await Deno.writeTextFile(machine.path("secret"), secret, { mode: 0o600 });
-  const [first, second] = await machine.startRing(2, flags);
+  const [first, second] = await machine.startRing(2, [...flags, "--site", "/"]);
   if (first === undefined || second === undefined) throw new Error("There is no ring");
   const { origin, signer } = storeIn(Deno.env.get("RING_BENCH_S3")) ?? await startStore(machine, secret);
   const { host } = new URL(origin);

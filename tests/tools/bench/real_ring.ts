@@ -14,13 +14,13 @@ export const secretText: string = Secret.generate();
 export const ownerFields = { "Authorization": `Bearer ${secretText}` } as const;
 
 /** Sets the environment for all servers and commands that start until the result is disposed of. */
-export function useRealRings(): Disposable {
+export function useRealRings(more: Readonly<Record<string, string>> = {}): Disposable {
   const stack = new DisposableStack();
   const path = stack.adopt(Deno.makeTempFileSync({ prefix: "ring-secret-" }), Deno.removeSync);
   Deno.writeTextFileSync(path, secretText);
   // The last two are as in `lib/build/run.sh`.
   const variables = { RING_SECRET_FILE: path, MALLOC_ARENA_MAX: "1", MALLOC_TRIM_THRESHOLD_: "131072" };
-  for (const [name, value] of Object.entries(variables)) {
+  for (const [name, value] of Object.entries({ ...variables, ...more })) {
     Deno.env.set(name, value);
     stack.defer(() => Deno.env.delete(name));
   }

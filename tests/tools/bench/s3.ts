@@ -56,7 +56,7 @@ export async function measureS3(): Promise<Figures> {
   await using machine = await Machine.create();
   const secretKey = Secret.generate();
   await Deno.writeTextFile(machine.path("secret"), secretKey, { mode: 0o600 });
-  const [server] = await machine.startRing(3, ["--secret-file", machine.path("secret")]);
+  const [server] = await machine.startRing(3, ["--secret-file", machine.path("secret"), "--site", "/"]);
   if (server === undefined) throw new Error("There is no server");
   const origin = webOrigin(server);
   const { pid } = server;

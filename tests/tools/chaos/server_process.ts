@@ -221,7 +221,7 @@ export class ServerProcess {
   /** The flags of a server in a ring with homes. It needs none once it has data. */
   #flagsWithHomes(rented: ServerProcess): readonly string[] {
     const founded = rented.#founded;
-    if (founded === undefined) return ["--ip", rentedIp];
+    if (founded === undefined) return ["--ip", rentedIp, "--site", "/"];
     if (this.#starts === 0) return ["--join", founded.invitation];
     if (existsSync(join(this.disk.data, "secret"))) return [];
     // The printed invitation may have ended.

@@ -147,7 +147,12 @@ async function startRing(
   const one = await machine.startServer(["--data", data[0]], options);
   const two = await machine.startServer(["--data", data[1], "--prev-port", `${one.port}`], options);
   for (const [name, server] of [["a", one], ["b", two]] as const) {
-    const mirror = await MirroredFolder.start(machine, name, { ...options, server, isFar: true });
+    const mirror = await MirroredFolder.start(machine, name, {
+      ...options,
+      server,
+      isFar: true,
+      flags: isRelease ? [] : ["--to", "/"],
+    });
     await stack.use(mirror).isEqual();
   }
   return { machine, from: machine.path("a"), to: machine.path("b"), data };

@@ -88,8 +88,8 @@ async function runRing(machine: Machine, running: AsyncDisposableStack): Promise
   const one = await machine.startServer(near);
   const two = await machine.startServer(["--prev-port", `${one.port}`, ...far]);
   await waitForRing([one, two]);
-  const a = running.use(new MirroredFolder(machine, "ring-a", { flags: near }));
-  const b = running.use(new MirroredFolder(machine, "ring-b", { flags: far }));
+  const a = running.use(new MirroredFolder(machine, "ring-a", { flags: [...near, "--to", "/"] }));
+  const b = running.use(new MirroredFolder(machine, "ring-b", { flags: [...far, "--to", "/"] }));
   writeFiles(a.path(""));
   await a.start(one);
   await a.isEqual();
