@@ -106,7 +106,7 @@ testWithoutSite("the unchanged files of a copy with its state follow the ring", 
   cpSync(owner.path("a"), owner.path("b"), { recursive: true, preserveTimestamps: true });
   await owner.run("delete album/");
   assertMatch(await owner.mirrorOnce("~/b --to /"), /deleted album\/1.jpg/);
-  await owner.run("restore album/ --deleted");
+  await owner.run("restore album/ --deleted --yes");
   await owner.mirrorOnce("~/b --to /");
   assertEquals(Deno.readTextFileSync(owner.path("b/album/1.jpg")), "1");
 });
