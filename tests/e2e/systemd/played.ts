@@ -313,7 +313,9 @@ Deno.test("a service of a824f753 is upgraded, and gets the new units", async (t)
   });
 
   await t.step("an upgrade unpacks the new program first, and waits for a download", async () => {
-    await machine.type("head -c 30000000 /dev/urandom >film && sudo ring put film && sudo rm -r /var/cache/ring/*");
+    await machine.type(
+      "head -c 30000000 /dev/urandom >film && sudo ring put film --as www/film && sudo rm -r /var/cache/ring/*",
+    );
     // The download begins when the new program is checked, and is slow until the command says that it waits.
     await script(
       "/opt/next",

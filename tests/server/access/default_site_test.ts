@@ -1,6 +1,7 @@
 /** The site folder that a new ring with a secret gets without a flag. */
 import { assertEquals, assertRejects } from "@std/assert";
 import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
+import { eventually } from "../../support/eventually.ts";
 import { ask } from "../../web/exchange.ts";
 import { startSecond } from "../club.ts";
 
@@ -12,6 +13,13 @@ async function siteOf(owner: Owner): Promise<string | undefined> {
 
 async function visit({ ring }: Owner, path: string): Promise<number> {
   return (await ask(Number(new URL(ring.server().web ?? "").port), path)).status;
+}
+
+/** Puts a file at a new server with the default. As the command does, it tries again until that server has joined. */
+async function putAtSecond(owner: Owner, name: string): Promise<void> {
+  owner.address = (await startSecond(owner, { ...options.server, previous: owner.ring.server().address })).address;
+  owner.save({ [name]: name });
+  await eventually(async () => (await owner.run(`put ~/${name}`)).exitCode === 0);
 }
 
 /** The first writes of a ring, each of which has to store the default before it is made. */
@@ -42,25 +50,19 @@ testWithoutSite("the undo of the first command leaves the site folder", async (o
 }, options);
 
 testAsOwner("--site / also holds at a server without the flag", async (owner) => {
-  const second = await startSecond(owner, { ...options.server, previous: owner.ring.server().address });
-  owner.address = second.address;
-  owner.save({ "a.txt": "a" });
-  await owner.run("put ~/a.txt");
+  await putAtSecond(owner, "a.txt");
   await owner.assertFiles({ public: ["a.txt"] });
 }, { ...options, web: { site: "" } });
 
 testWithoutSite("the first write at a server that has just joined stores the default", async (owner) => {
-  owner.address = (await startSecond(owner, { ...options.server, previous: owner.ring.server().address })).address;
-  owner.save({ "tax.txt": "tax" });
-  await owner.run("put ~/tax.txt");
+  await putAtSecond(owner, "tax.txt");
   assertEquals([await siteOf(owner), await visit(owner, "/tax.txt")], ["www/", 404]);
 }, options);
 
 testWithoutSite("a server with the default leaves the site of a ring that has files", async (owner) => {
-  owner.save({ "a.txt": "a", "b.txt": "b" });
+  owner.save({ "a.txt": "a" });
   await owner.run("put ~/a.txt");
-  owner.address = (await startSecond(owner, { ...options.server, previous: owner.ring.server().address })).address;
-  await owner.run("put ~/b.txt");
+  await putAtSecond(owner, "b.txt");
   await owner.assertFiles({ public: ["a.txt", "b.txt"] });
 });
 

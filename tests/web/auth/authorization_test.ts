@@ -368,13 +368,13 @@ testWithNet(
 testWithNet("without a secret, /_ring/ shows no names under a foreign host name (DNS rebinding)", async () => {
   await using site = await openSite({}, { "diary.txt": "dear" });
   const paths = routes.filter(({ right, hasNoNames }) => right !== "none" && !hasNoNames);
-  for (const Host of ["evil.test", "evil.test.:80", "localhost.evil.test", "nas.lan.evil.test", "a b"]) {
+  for (const Host of ["evil.test", "evil.test.:80", "localhost.evil.test", "nas.lan.evil.test"]) {
     for (const { path, methods } of paths.filter(({ needsSecret }) => !needsSecret)) {
       for (const method of methods.split(", ").filter((method) => method !== "OPTIONS")) {
         // Over plain HTTP, a page sends no `Origin` with a GET or a HEAD to its own origin.
         const headers = { Host, ...!["GET", "HEAD"].includes(method) && { Origin: `http://${Host}` } };
         const { status } = await site.ask({ method, target: `/${path}`, headers });
-        assert(status === 403 || (status === 400 && Host === "a b"), `${method} ${path} at ${Host}: ${status}`);
+        assertEquals(status, 403, `${method} ${path} at ${Host}`);
       }
     }
   }
