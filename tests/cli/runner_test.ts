@@ -77,7 +77,7 @@ const wrongUses: readonly (readonly [string, string, string])[] = [
   ["service --prot 1", "There is no flag --prot; did you mean --port?", "server"],
   ["service backup", "An argument is missing: ring backup FOLDER", "backup"],
   ["service mirror a --keep 1", "There is no flag --keep", "mirror"],
-  ["upgrade --check --expand", "--expand and --check cannot be given together", "upgrade"],
+  ["upgrade --check --service ring", "--check and --service cannot be given together", "upgrade"],
   ["verify --yes", "There is no flag --yes", "verify"],
   ["leave --force", "There is no flag --force; did you mean --yes?", "leave"],
   ["forget", "An argument is missing: ring forget NAME", "forget"],

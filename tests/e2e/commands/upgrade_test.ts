@@ -100,7 +100,6 @@ testOnMachine("ring upgrade replaces the program only if the new one works", asy
   const refusals: [string | Uint8Array, RegExp][] = [
     [new Uint8Array([127, 69, 76, 70, 2, 1, 1, 0, 9, 9]), /damaged, or built for another system/],
     ["#!/bin/sh\necho hello\n", /is not the ring program/],
-    [programOf(ringCommand(), '[ "$1" != upgrade ] || exit 2'), /is an older release/],
     [programOf(ringCommand(), '[ "$1" != upgrade ] || exit 1'), /cannot open the data/],
   ];
   for (const [program, message] of refusals) {

@@ -2,11 +2,11 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { pieceBytesMax } from "../../../lib/protocol/pieces.ts";
-import { expandData, tryData } from "../../../lib/storage/disk/data_trial.ts";
+import { tryData } from "../../../lib/storage/disk/data_trial.ts";
 import { DiskSpace } from "../../../lib/storage/space/disk_space.ts";
 import type { DiskStore } from "../../../lib/storage/disk/disk_store.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
-import { BodyDamagedError, StoreOpenError } from "../../../lib/storage/store.ts";
+import { BodyDamagedError } from "../../../lib/storage/store.ts";
 import { testInDirectory, visit } from "../in_directory.ts";
 import { flipBit, readAll, sha256Of, upload } from "../sample.ts";
 import { SmallDisk } from "../small_disk.ts";
@@ -189,7 +189,7 @@ testInDirectory(
     }),
 );
 
-testInDirectory("whole versions are converted to format 8, and back to 7", async (directory) => {
+testInDirectory("whole versions are converted to format 8", async (directory) => {
   await visit(directory, (store) => put(store, "a", first, second, third));
   await visit(directory, async (store) => {
     await store.scrub("", 99);
@@ -199,12 +199,4 @@ testInDirectory("whole versions are converted to format 8, and back to 7", async
   const recovered = openDiskStore(directory, { isDamaged: true });
   assert(recovered.versionBytes < 2 * pieceBytesMax);
   await assertCompacted(recovered, directory, chain).finally(() => recovered.close());
-  {
-    using _ = withoutSpace();
-    await assertRejects(() => expandData(directory), StoreOpenError, "free disk space");
-  }
-  assertEquals(formatIn(directory), 8);
-  await expandData(directory);
-  assertEquals(formatIn(directory), 7);
-  assertEquals(bodyFilesIn(directory), [first, second, third].map(whole).sort());
 });
