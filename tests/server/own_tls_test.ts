@@ -201,30 +201,41 @@ async function portOf(output: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<
 }
 
 Deno.test({
-  name: "an attacker that prevents encryption on both sides is detected",
+  name: "a client with a secret never connects without TLS, even if the answer says that there is none",
   ...needs("net"),
   fn: async () => {
     await using ring = await Ring.start({ server: { secret } });
+    let connections = 0;
     await using between = new Between(ring.server().address, async (near, far, count) => {
-      // Answers like an older server, which reads TLS as a frame that is too long.
-      if (count === 0) {
-        await near.read(new Uint8Array(1000));
-        await near.write(encodeAnswer({ type: "ERROR", status: 401, error: "too long" }));
-      }
+      // Answers like a server without a secret, which reads TLS as a frame that is too long.
+      await near.read(new Uint8Array(1000));
+      await near.write(encodeAnswer({ type: "ERROR", status: 413, error: "too long" }));
+      connections = count + 1;
       return [near, far];
     });
     const error = await assertRejects(() => statusOf(between.address), RingError);
-    assertStringIncludes(error.message, "not encrypted although both sides can encrypt");
+    assertStringIncludes(error.message, "has no secret");
+    assertEquals([connections, between.heard.includes("HELLO")], [1, false]);
   },
 });
 
 Deno.test({
-  name: "an older client, which cannot encrypt, is admitted with the secret",
+  name: "a server with a secret refuses a handshake without TLS",
   ...needs("net"),
   fn: async () => {
     await using ring = await Ring.start({ server: { secret } });
-    using wire = await Wire.connect(ring.server().address, secret);
-    assertEquals((await wire.ask({ type: "STATUS" })).type, "STATUS");
+    using wire = await Wire.connect(ring.server().address);
+    const answer = await wire.ask({ type: "HELLO", nonce: "0".repeat(64), id: "" });
+    assertEquals([answer.type, answer.status], ["ERROR", 401]);
+  },
+});
+
+Deno.test({
+  name: "a client with a secret is told if it has connected to the HTTP port",
+  ...needs("net"),
+  fn: async () => {
+    await using ring = await Ring.start({ server: { secret, web: { port: 0 } } });
+    await assertRejects(() => statusOf(new URL(ring.server().web ?? "").host), RingError, "is an HTTP port");
   },
 });
 

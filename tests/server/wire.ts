@@ -4,10 +4,11 @@
  */
 import { clearTimeout, setTimeout } from "node:timers";
 import type { ClientAnswer } from "../../lib/protocol/requests.ts";
-import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
+import { type ByteStream, FrameConnection } from "../../lib/protocol/wire/connection.ts";
 import { encodeFrame, type JsonObject } from "../../lib/protocol/wire/frame.ts";
 import { greet } from "../../lib/protocol/wire/handshake.ts";
 import { decodeAnswer } from "../../lib/protocol/wire/messages.ts";
+import { open } from "../../lib/protocol/wire/opening.ts";
 import type { Secret } from "../../lib/protocol/wire/secret.ts";
 import { parseAddress } from "../../lib/ring/address.ts";
 
@@ -25,24 +26,24 @@ export interface Reply {
 
 /** One connection to a server. */
 export class Wire implements Disposable {
-  readonly #conn: Deno.TcpConn;
+  readonly #conn: ByteStream;
   readonly #connection: FrameConnection;
 
-  private constructor(conn: Deno.TcpConn) {
+  private constructor(conn: ByteStream) {
     this.#conn = conn;
     this.#connection = new FrameConnection(conn);
   }
 
-  /** Opens a connection. With a `secret`, it also performs the handshake. */
+  /** Opens a connection. With a `secret`, it also encrypts it, and performs the handshake. */
   static async connect(address: string, secret?: Secret): Promise<Wire> {
     const target = parseAddress(address);
     if (target === undefined) throw new Error(`${address} is no address`);
-    const conn = await Deno.connect({ hostname: target.host, port: target.port });
-    conn.setNoDelay(true);
-    const wire = new Wire(conn);
+    const { signal } = new AbortController();
+    const { stream, party } = await open({ ...target, party: secret && { secret, id: "" }, signal });
+    const wire = new Wire(stream);
     try {
-      if (secret !== undefined) {
-        await greet(wire.#connection, { secret, id: "" });
+      if (party !== undefined) {
+        await greet(wire.#connection, party);
         // The test writes to the socket directly, not through the connection's queue.
         await wire.#connection.flush();
       }
@@ -109,7 +110,7 @@ export class Wire implements Disposable {
 
   /** Closes the sending half of the connection. The server can still answer. */
   async end(): Promise<void> {
-    await this.#conn.closeWrite();
+    await this.#conn.closeWrite?.();
   }
 
   close(): void {

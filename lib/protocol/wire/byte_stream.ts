@@ -146,6 +146,8 @@ const lingerMs = 1000;
 export class ByteDuplex extends Duplex {
   /** How many bytes were read from the stream. */
   bytesArrived = 0;
+  /** The first of these bytes. It shows which protocol the other side uses. */
+  firstByte: number | undefined;
   readonly #stream: ByteStream;
   /** Bytes that were read from the stream before this object was made, until they are read here. */
   #begun: Uint8Array | undefined;
@@ -244,6 +246,7 @@ export class ByteDuplex extends Duplex {
     const buffer = (this.readableLength === 0 && this.#buffer) || Buffer.alloc(readBytesMax);
     const count = await this.#stream.read(buffer);
     if (count === null) return null;
+    this.firstByte ??= buffer[0];
     this.bytesArrived += count;
     return buffer.subarray(0, count);
   }

@@ -18,7 +18,6 @@
  *
  * The shape of the interface is that of h11 (https://h11.readthedocs.io).
  */
-import { portDefault } from "../../ring/address.ts";
 import { assert } from "../../ring/assert.ts";
 import { HttpAnswerError, IncompleteError, ProtocolError } from "./protocol_error.ts";
 
@@ -239,9 +238,7 @@ export function isJsonObject(value: unknown): value is JsonObject {
 
 function checkLength(length: number, bytesMax: number): void {
   if (length >= 1 && length <= bytesMax) return;
-  if (textOfLength(length) === "HTTP") {
-    throw new HttpAnswerError(413, `This is an HTTP port; use the ring's port, which is ${portDefault} by default`);
-  }
+  if (textOfLength(length) === "HTTP") throw new HttpAnswerError();
   const reason = otherProtocol(length) ?? `of ${length} bytes: it may have 1 to ${bytesMax}`;
   throw new ProtocolError(length === 0 ? 400 : 413, `Cannot read a frame ${reason}`);
 }

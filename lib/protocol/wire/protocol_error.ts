@@ -1,3 +1,5 @@
+import { portDefault } from "../../ring/address.ts";
+
 /**
  * The other side has sent something invalid. The reader answers with `status` and the message, then closes the
  * connection: after a bad frame it is unknown where the next one begins.
@@ -15,7 +17,11 @@ export class ProtocolError extends Error {
 export class IncompleteError extends ProtocolError {}
 
 /** A web server has answered: the user has probably given the HTTP port. */
-export class HttpAnswerError extends ProtocolError {}
+export class HttpAnswerError extends ProtocolError {
+  constructor() {
+    super(413, `This is an HTTP port; use the ring's port, which is ${portDefault} by default`);
+  }
+}
 
 /** The handshake has failed: one of the two sides has not proven that it belongs to the ring, or TLS has failed. */
 export class HandshakeError extends Error {
@@ -24,3 +30,6 @@ export class HandshakeError extends Error {
 
 /** The other side does not use TLS. */
 export class NoTlsError extends HandshakeError {}
+
+/** The message for a client or a server with a secret, at a server that has none. */
+export const hasNoSecret = "This server has no secret: start it with --secret-file, or leave out that flag here";

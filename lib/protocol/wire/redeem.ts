@@ -13,9 +13,9 @@ import { type Applicant, applicantFields } from "../internal_files/computer.ts";
 import { ConnectionError, FrameConnection } from "./connection.ts";
 import { type Fingerprint, fingerprintsOf, readFingerprints } from "./fingerprint.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
-import { HandshakeError } from "./handshake.ts";
 import type { Invitation } from "./invitation.ts";
 import { greetInTime, open } from "./opening.ts";
+import { HandshakeError, NoTlsError } from "./protocol_error.ts";
 import { Secret } from "./secret.ts";
 
 /** The result of {@linkcode redeem}. */
@@ -25,7 +25,7 @@ export interface Redeemed {
   /** The local IP address of the connection to the ring. */
   readonly localHost: string;
   readonly computer?: Pick<Applicant, "name" | "replaces"> & { readonly fingerprints: readonly Fingerprint[] };
-  /** Why the server has sent the secret in place of a key. Older servers give no reason. */
+  /** Why the server has sent the secret in place of a key. */
   readonly obstacle?: string;
 }
 
@@ -79,14 +79,14 @@ export async function redeem(
   const target = parseAddress(address);
   if (target === undefined) throw new TypeError(`${address} is no address`);
   const party = { secret: key, id: "", invitation: end, wantsKey: apply !== undefined };
-  const opened = await open({ ...target, party, signal });
+  const opened = await open({ ...target, party, signal }).catch((cause) => {
+    if (!(cause instanceof NoTlsError)) throw cause;
+    throw new HandshakeError("The server does not accept invitations: it has no secret", { cause });
+  });
   const connection = new FrameConnection(opened.stream);
   const close = () => connection.close();
   signal.addEventListener("abort", close);
   try {
-    if (opened.party?.endPoint === undefined) {
-      throw new HandshakeError("The server does not accept invitations: it has no secret, or is too old");
-    }
     await greetInTime(connection, opened.party, signal);
     const { localHost } = opened;
     const { type, secret, obstacle, ...invited } = await receive(connection);

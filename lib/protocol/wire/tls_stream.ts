@@ -18,7 +18,7 @@ import { connect, type ConnectionOptions, createServer, type PeerCertificate, ty
 import { selfSignedName } from "../../certificates/certificate.ts";
 import { ByteDuplex, ConnectionError, SocketStream } from "./byte_stream.ts";
 import { type Credentials, type CredentialTexts, dayOf } from "./credentials.ts";
-import { HandshakeError, NoTlsError } from "./protocol_error.ts";
+import { HandshakeError, hasNoSecret, HttpAnswerError, NoTlsError } from "./protocol_error.ts";
 
 /** An encrypted stream. */
 class TlsStream extends SocketStream {
@@ -137,6 +137,7 @@ export interface SecureOptions {
  * The connection is closed after any of these errors.
  *
  * @throws {NoTlsError} if the server does not use TLS.
+ * @throws {HttpAnswerError} if a web server answers.
  * @throws {HandshakeError} if the server's certificate is not accepted, or the TLS handshake fails.
  * @throws {ConnectionError} if the connection ends during the handshake.
  */
@@ -163,13 +164,11 @@ export function connectTls(below: ByteDuplex, { credentials, host }: SecureOptio
       socket.on("error", () => {});
       socket.destroy();
       below.destroy();
-      reject(
-        reason === undefined
-          ? interrupted(cause)
-          : isNoTls(cause)
-          ? new NoTlsError(reason, { cause })
-          : new HandshakeError(reason, { cause }),
-      );
+      if (reason === undefined) reject(interrupted(cause));
+      else if (codeOf(cause) !== notTlsCode) reject(new HandshakeError(reason, { cause }));
+      else if (below.firstByte === httpAnswerByte) reject(new HttpAnswerError());
+      // Without an authority, a server uses TLS if, and only if, it has a secret.
+      else reject(new NoTlsError(credentials === undefined ? hasNoSecret : reason, { cause }));
     };
     const close = () => fail(new ConnectionError("the server ended the connection"));
     socket.once("error", fail);
@@ -247,6 +246,9 @@ function serialize<T>({ certificate, authority }: Credentials, handshake: () => 
 /** The first byte of a TLS record that contains a handshake message (RFC 8446, section 5.1). */
 const handshakeRecord = 0x16;
 
+/** The first byte of an HTTP response. */
+const httpAnswerByte = "H".charCodeAt(0);
+
 /** Whether the first received bytes of a connection are the beginning of a TLS handshake. */
 export function beginsTls(bytes: Uint8Array | Buffer): boolean {
   return bytes[0] === handshakeRecord;
@@ -282,11 +284,6 @@ class UnauthorizedError extends Error {
     super(String(reason));
     this.code = String(reason);
   }
-}
-
-/** Whether a TLS handshake has failed because the other side does not use TLS. */
-function isNoTls(error: Error): boolean {
-  return codeOf(error) === notTlsCode;
 }
 
 /** Explains why a TLS connection to a server failed; `undefined` if the connection was only closed or interrupted. */

@@ -1,5 +1,4 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
-import { createHash } from "node:crypto";
 import { ConnectionError, FrameConnection } from "../../../lib/protocol/wire/connection.ts";
 import { encodeFrame, frameBytesMax, type JsonObject } from "../../../lib/protocol/wire/frame.ts";
 import { greet, HandshakeError, helloBytesMax, welcome } from "../../../lib/protocol/wire/handshake.ts";
@@ -76,35 +75,6 @@ Deno.test("over TLS both proofs include the listener's certificate, which preven
   assert(await welcomed instanceof ProtocolError);
 });
 
-Deno.test("two sides that can use TLS refuse a connection without it (downgrade attack)", async () => {
-  const marked = { canEncrypt: true };
-  for (const [near, far] of [[{ ...dialler, ...marked }, listener], [dialler, { ...listener, ...marked }]] as const) {
-    using connection = connect();
-    await Promise.all([greet(connection.ends[0], near), welcome(connection.ends[1], far)]);
-  }
-  using connection = connect();
-  const [near, far] = connection.ends;
-  const welcomed = welcome(far, { ...listener, ...marked }).catch((error) => error);
-  const greeted = greet(near, { ...dialler, ...marked });
-  await assertRejects(() => greeted, HandshakeError, "not encrypted although both sides can encrypt");
-  near.close();
-  assert(await welcomed instanceof Error);
-});
-
-Deno.test("a listener detects a downgrade attack even if the dialler does not", async () => {
-  const digits = "0".repeat(48);
-  const mark = createHash("sha256").update(`can encrypt ${digits}`).digest("hex").slice(0, 16);
-  using connection = connect();
-  const [near, far] = connection.ends;
-  const welcomed = welcome(far, { ...listener, canEncrypt: true }).catch((error) => error);
-  await near.send(encodeFrame({ type: "HELLO", nonce: digits + mark, id: dialler.id }));
-  const hello = await receive(near);
-  await near.send(encodeFrame(proofOf([digits + mark, String(hello.nonce), dialler.id, listener.id])));
-  const error = await welcomed;
-  assert(error instanceof ProtocolError && error.status === 401, `${error}`);
-  assertStringIncludes(error.message, "not encrypted although both sides can encrypt");
-});
-
 Deno.test("while a ring changes its secret, two sides accept each other if they have one secret in common", async () => {
   const [old, both, next, last] = [
     secret,
@@ -120,7 +90,7 @@ Deno.test("while a ring changes its secret, two sides accept each other if they 
   }
 });
 
-Deno.test("an invited machine is accepted as a guest, only over TLS, until the invitation ends", async () => {
+Deno.test("an invited machine is accepted as a guest until the invitation ends", async () => {
   const now = Math.floor(Date.now() / 1000);
   const invite = async (end: number, tls: { endPoint?: string }, key = invitationKey(secret, end)) => {
     using connection = connect();
@@ -136,7 +106,6 @@ Deno.test("an invited machine is accepted as a guest, only over TLS, until the i
   };
   const tls = { endPoint: "AA:01" };
   assertEquals(await invite(now + 60, tls), "guest");
-  assertStringIncludes(await invite(now + 60, {}), "needs TLS");
   assertStringIncludes(await invite(now - 60, tls), "This invitation expired at");
   const foreign = invitationKey(otherSecret, now + 60);
   assertStringIncludes(await invite(now + 60, tls, foreign), "secret");
