@@ -119,7 +119,11 @@ async function bundleForBrowsers(main: string, format: "esm" | "iife"): Promise<
   try {
     const output = join(directory, "script.js");
     const crypto = new URL("../teaching/lab/node_crypto.ts", import.meta.url).href;
-    const map = await writeImportMap(directory, { "node:crypto": crypto });
+    const map = await writeImportMap(directory, {
+      "node:crypto": crypto,
+      // The same functions, with the decoders of the browser.
+      "@exodus/bytes/encoding-lite": config.imports["@exodus/bytes/encoding-lite"].replace("-lite", "-browser"),
+    });
     const flags = ["--platform=browser", `--format=${format}`, "--minify", `--import-map=${map}`];
     const args = ["bundle", ...flags, "--sourcemap=external", `--output=${output}`, join(root, "lib", main)];
     const { success, error } = await runDeno(args, { directory: root });

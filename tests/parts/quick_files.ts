@@ -92,7 +92,6 @@ await loadPart({
   "tests/page/history_test.ts": () => import("../page/history_test.ts"),
   "tests/page/join_command_test.ts": () => import("../page/join_command_test.ts"),
   "tests/page/local_address_test.ts": () => import("../page/local_address_test.ts"),
-  "tests/page/note_text_test.ts": () => import("../page/note_text_test.ts"),
   "tests/page/page_test.ts": () => import("../page/page_test.ts"),
   "tests/page/photo_dates_test.ts": () => import("../page/photo_dates_test.ts"),
   "tests/page/reach_test.ts": () => import("../page/reach_test.ts"),

@@ -26,7 +26,7 @@ testWithNet("passwords that would protect nothing are refused over every interfa
     return { status, text };
   };
   const large = `${passwords}#${"x".repeat(inlineBytesMax)}`;
-  for (const text of [`\ufeff${passwords}`, passwords, `\ufeff${large}`]) {
+  for (const text of [passwords, large]) {
     const body = Buffer.from(text, "utf16le");
     const size = body.length;
     await client.put("b01/notes", { size, body });

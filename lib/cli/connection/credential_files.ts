@@ -7,6 +7,7 @@ import { Credentials, CredentialsError, type CredentialTexts } from "../../proto
 import { Secret, SecretError } from "../../protocol/wire/secret.ts";
 import { readVariable } from "../../runtime/permissions.ts";
 import { system } from "../../runtime/system/system.ts";
+import { isInvalidText } from "../../runtime/text.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Flag, GivenFlags } from "../flags/parse_flags.ts";
@@ -96,6 +97,7 @@ export async function readSecret(path: string): Promise<Secret> {
  * @throws {LocalError} if there is no valid secret.
  */
 export function parseSecret(text: string, path: string): Secret {
+  if (isInvalidText(text)) throw new LocalError(`Cannot use the secret in ${JSON.stringify(path)}: save it as UTF-8`);
   const [first = "", ...others] = text.split(/[\r\n]/).map((line) => line.trim()).filter((line) => line !== "");
   try {
     return clientSecretIn(first, others.map((other) => new Secret(other)));

@@ -197,19 +197,9 @@ function linesText(problems: readonly LineProblem[]): string {
 /** The largest `_headers` or `_redirects`, in bytes: enough for the most rules, with 500 bytes each. */
 export const ruleBytesMax = 1024 * 1024;
 
-/** Decodes a `_headers` or a `_redirects`: UTF-8, or UTF-16 with a byte-order mark, as PowerShell writes it. */
-export function decodeRules(bytes: Uint8Array): string {
-  return new TextDecoder(utf16Of(bytes)).decode(bytes);
-}
-
-/** The encoding of a text that begins with a byte-order mark of UTF-16; `undefined` for all others. */
-export function utf16Of([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
-  if (first === 0xff && second === 0xfe) return "utf-16le";
-  return first === 0xfe && second === 0xff ? "utf-16be" : undefined;
-}
-
 /** The lines of a file that are neither empty nor comments, with their numbers. */
 export function readLines(text: string): readonly { readonly line: number; readonly text: string }[] {
-  return text.replace(/^\ufeff/, "").split(/\r\n|\n|\r/).map((text, index) => ({ line: index + 1, text: text.trim() }))
+  return text.split(/\r\n|\n|\r/).map((text, index) => ({ line: index + 1, text: text.trim() }))
     .filter(({ text }) => text !== "" && !text.startsWith("#"));
 }
+export { decodeText as decodeRules } from "../../runtime/text.ts";

@@ -25,19 +25,10 @@
  * Those passwords protect the path without the colon, and everything below it. The rule's other lines have no effect.
  */
 import { BoundedMap } from "../../runtime/bounded_map.ts";
+import { decodeText } from "../../runtime/text.ts";
 import { parseUsers, type Protection } from "../access/basic_auth.ts";
 import type { ReplyFields } from "../problem.ts";
-import {
-  decodeRules,
-  fillIn,
-  type LineProblem,
-  notUtf8,
-  PathTable,
-  placeholdersIn,
-  readLines,
-  strayColon,
-  utf16Of,
-} from "./path_table.ts";
+import { fillIn, type LineProblem, notUtf8, PathTable, placeholdersIn, readLines, strayColon } from "./path_table.ts";
 
 /** For how many paths the header fields are kept, and how many characters the values of one path may have. */
 const keptMax = 500;
@@ -120,13 +111,13 @@ export class SiteHeaders {
   /** The line of the first path that asks for a password, but has no login that works. */
   readonly lockedLine: number | undefined;
 
-  /** `text` comes from {@linkcode decodeRules}. */
+  /** `text` comes from {@linkcode decodeText}. */
   constructor(text: string) {
     const problems: LineProblem[] = [];
     const flaws: LineProblem[] = [];
-    // UTF-16 without a byte-order mark has zeros between the letters.
-    this.hasPasswords = /basic[\W_]?auth/i.test(text.replaceAll("\0", ""));
-    if (this.hasPasswords && text.includes("\0")) flaws.push({ line: 1, reason: notUtf8 });
+    // Text with NUL is invalid, and nobody can tell which passwords it was meant to have.
+    if (text.includes("\0")) flaws.push({ line: 1, reason: notUtf8 });
+    this.hasPasswords = flaws.length > 0 || /basic[\W_]?auth/i.test(text);
     const usable: Rule[] = [];
     let rule: Rule | undefined;
     let placeholders = 0;
@@ -297,16 +288,16 @@ export const headersTooLarge = "It is larger than 1 MiB, so the servers could no
 
 /**
  * Explains in one sentence why a `_headers` is refused: it may have passwords that protect nothing. `undefined` if it
- * can be used. Servers of older releases do not read UTF-16.
+ * can be used.
  */
 export function headersProblem(bytes: Uint8Array): string | undefined {
   // Some programs that deploy over S3 compress every file. These two bytes begin the format gzip.
   if (bytes[0] === 0x1f && bytes[1] === 0x8b) {
     return "It is compressed, so the servers could not read its passwords: upload it as plain text";
   }
-  const { belowColon, flaw = belowColon, hasPasswords, stackedLine } = new SiteHeaders(decodeRules(bytes));
-  if (flaw?.reason === notUtf8 || (hasPasswords && utf16Of(bytes) !== undefined)) {
-    return "It has passwords, but is not in UTF-8, so they would protect nothing: save it as UTF-8";
+  const { belowColon, flaw = belowColon, stackedLine } = new SiteHeaders(decodeText(bytes));
+  if (flaw?.reason === notUtf8) {
+    return "It is not in UTF-8, so passwords in it would protect nothing: save it as UTF-8";
   }
   if (flaw === undefined && stackedLine !== undefined) {
     return `The path in line ${stackedLine} would be public, as passwords protect only the last path above them: ` +

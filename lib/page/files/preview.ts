@@ -1,9 +1,9 @@
 /** The preview of a file: a picture, a PDF, a rendered page, or the beginning of a text. Scripts do not run. */
 import { isPdfType } from "../../albums/file_kind.ts";
+import { decodeText } from "../../runtime/text.ts";
 import { element } from "../shared/element.ts";
 import { fileIcon } from "../controls/icon.ts";
 import { lastPart } from "./names.ts";
-import { decodeNote, noteBytesMax } from "./note_text.ts";
 import { replaceWhileBlank } from "../photos/video.ts";
 import { canShow, type Source, thumbnailUrl, unavailableText } from "../photos/thumbnail_urls.ts";
 
@@ -69,11 +69,15 @@ async function showPdf(host: HTMLElement, { url, name }: Source): Promise<void> 
   host.replaceChildren(element("iframe", { src: `${url}#toolbar=0&view=FitH`, title: `Preview of ${lastPart(name)}` }));
 }
 
+/** How much of a text is shown, in bytes. */
+const noteBytesMax = 1500;
+
 async function showText(host: HTMLElement, url: string): Promise<void> {
   const answer = await fetch(url, { headers: { "Range": `bytes=0-${noteBytesMax - 1}` } });
   // The server refuses the range for an empty file, as it has no first byte.
   if (!answer.ok) return;
-  const text = decodeNote(new Uint8Array(await answer.arrayBuffer()), answer.headers.get("Content-Type") ?? "");
+  // The range may end inside a character.
+  const text = decodeText(new Uint8Array(await answer.arrayBuffer())).replace(/\ufffd$/, "");
   host.replaceChildren(element("pre", {}, text));
 }
 

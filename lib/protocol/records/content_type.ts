@@ -6,8 +6,9 @@
  * header. Pages in UTF-8 often declare none, and browsers would read them as windows-1252 without the header.
  */
 import { contentType } from "@std/media-types";
-import { isAscii } from "node:buffer";
+import { isUtf8 as isWholeUtf8 } from "node:buffer";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { contentTypeLengthMax } from "../field.ts";
 
 /** The type of a file whose name has no known ending. */
@@ -133,107 +134,25 @@ function subtypeOf(type: string): string | undefined {
   return /\/(?:x-)?([^; ]+)/.exec(type.toLowerCase())?.[1];
 }
 
-/** How many characters above ASCII are checked at most: about as many as a page of Japanese has. */
-const judgedMax = 1024;
-
-/** The size of the blocks that are skipped if they are all ASCII, in bytes. */
-const blockBytes = 1024;
-
-/** How many bytes are searched for ISO-2022-JP: such a text switches to Japanese characters at its first words. */
-const shiftBytesMax = 16 * 1024;
-
-const escape = 0x1b;
-const dollar = 0x24;
-
-/**
- * Finds out whether a body is UTF-8 text, chunk by chunk, in a fraction of the time of its SHA-256.
- *
- * In other encodings, from windows-1252 to Shift_JIS, most bytes above ASCII do not form characters of UTF-8 (RFC
- * 3629). A single stray byte, as in a truncated log, is tolerated. ISO-2022-JP is all ASCII and is recognised by its
- * escape sequence (RFC 1468).
- *
- * ```ts
- * const check = new Utf8Check();
- * for await (const chunk of chunks) check.update(chunk);
- * check.isValid;
- * ```
- */
+/** Finds out whether a body is valid UTF-8, chunk by chunk. */
 export class Utf8Check {
-  /** The number of valid characters above ASCII, and of bytes that do not form a valid character. */
-  #characters = 0;
-  #strays = 0;
-  /** How many bytes of the current character have not arrived yet. */
-  #lacking = 0;
-  /** How many bytes have been searched for ISO-2022-JP. */
-  #searched = 0;
-  /** Whether the last searched byte was an escape character. */
-  #isEscaped = false;
-  /** Whether the text switches to the Japanese characters of ISO-2022-JP. */
-  #isShifted = false;
+  readonly #decoder = new TextDecoder("utf-8", { fatal: true });
+  #isValid = true;
 
-  /** Whether the complete body is UTF-8. An empty body is. */
-  get isValid(): boolean {
-    return this.#judge(this.#strays + (this.#lacking > 0 ? 1 : 0));
+  /** Checks the next chunk, of any size. Returns whether the body may still be UTF-8. */
+  update(chunk: Uint8Array): boolean {
+    if (chunk.length === 0) return this.#isValid;
+    // Most chunks begin and end between characters. These need no decoding, which takes 1.6 ms for a MiB.
+    return isWholeUtf8(chunk) ? this.end() : this.#decode(chunk);
   }
 
-  /** Whether the body may still be UTF-8. */
-  get isValidSoFar(): boolean {
-    return this.#judge(this.#strays);
+  /** Returns whether the chunks so far are UTF-8, and end with a complete character. */
+  end(): boolean {
+    return this.#decode(undefined);
   }
 
-  /** Checks the next chunk of the body, of any size. Does not keep the chunk. */
-  update(chunk: Uint8Array): void {
-    if (this.#searched < shiftBytesMax) this.#searchShift(chunk);
-    for (let start = 0; start < chunk.length; start += blockBytes) {
-      if (this.#characters + this.#strays >= judgedMax) return;
-      const block = chunk.subarray(start, start + blockBytes);
-      if (this.#lacking > 0 || !isAscii(block)) this.#count(block);
-    }
+  #decode(chunk: Uint8Array | undefined): boolean {
+    const decode = () => this.#decoder.decode(chunk, { stream: chunk !== undefined });
+    return this.#isValid &&= ignoring([TypeError], decode) !== undefined;
   }
-
-  #judge(strays: number): boolean {
-    return !this.#isShifted && (strays === 0 || this.#characters > 2 * strays);
-  }
-
-  #count(bytes: Uint8Array): void {
-    let characters = 0;
-    let strays = 0;
-    let lacking = this.#lacking;
-    for (let at = 0; at < bytes.length; at++) {
-      const byte = bytes[at] ?? 0;
-      if (lacking > 0) {
-        if ((byte & 0xc0) === 0x80) {
-          if (--lacking === 0) characters++;
-          continue;
-        }
-        strays++;
-        lacking = 0;
-      }
-      if (byte < 0x80) continue;
-      lacking = followers(byte);
-      if (lacking === 0) strays++;
-    }
-    this.#characters += characters;
-    this.#strays += strays;
-    this.#lacking = lacking;
-  }
-
-  /** Searches for the sequence that switches to the Japanese characters of ISO-2022-JP: an escape and a dollar sign. */
-  #searchShift(chunk: Uint8Array): void {
-    const part = chunk.subarray(0, shiftBytesMax - this.#searched);
-    if (part.length === 0) return;
-    this.#searched += part.length;
-    this.#isShifted ||= this.#isEscaped && part[0] === dollar;
-    this.#isEscaped = part.at(-1) === escape;
-    for (let at = part.indexOf(escape); at !== -1; at = part.indexOf(escape, at + 1)) {
-      this.#isShifted ||= part[at + 1] === dollar;
-    }
-  }
-}
-
-/** How many bytes follow the first byte of a character above ASCII; 0 if no character begins with this byte. */
-function followers(first: number): number {
-  if (first < 0xc2 || first > 0xf4) return 0;
-  if (first < 0xe0) return 1;
-  return first < 0xf0 ? 2 : 3;
 }

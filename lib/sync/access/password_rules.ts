@@ -5,7 +5,7 @@
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { fallbackOf, type Guard, guardAmong } from "../../files/access/site_rules.ts";
-import { decodeRules, ruleBytesMax } from "../../files/site/path_table.ts";
+import { ruleBytesMax } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
@@ -13,6 +13,7 @@ import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { folderAbove, foldersAbove, headersName, isHeadersFile } from "../../protocol/records/name.ts";
 import type { Privacy } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import { decodeText } from "../../runtime/text.ts";
 import { readFile as readLocalFile } from "../folder/site_rule_files.ts";
 import { findRecord, readFile } from "../ring_files.ts";
 
@@ -47,7 +48,7 @@ export class PasswordRules {
       for (const folder of new Set(["", status.site ?? "", ...names.flatMap(foldersAbove)])) {
         try {
           const record = await findRecord(client, folder + headersName);
-          if (record && isUsedAsHeaders(record)) texts.set(folder, decodeRules(await readFile(client, record.name)));
+          if (record && isUsedAsHeaders(record)) texts.set(folder, decodeText(await readFile(client, record.name)));
         } catch (error) {
           // A `_headers` that cannot be read must not stop the deploy that replaces it.
           if (!(error instanceof RingError)) throw error;
@@ -62,7 +63,7 @@ export class PasswordRules {
     const texts = new Map(this.#texts);
     for (const { name, path } of pending.filter(({ name }) => isHeadersFile(name))) {
       const bytes = path === undefined ? undefined : readLocalFile(path);
-      texts.set(folderAbove(name.normalize()), bytes === undefined ? "" : decodeRules(bytes));
+      texts.set(folderAbove(name.normalize()), bytes === undefined ? "" : decodeText(bytes));
     }
     return new PasswordRules(this.#privacy, texts);
   }

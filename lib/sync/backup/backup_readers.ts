@@ -4,7 +4,6 @@
  */
 import { join } from "node:path";
 import { guardAmong, readersAt } from "../../files/access/site_rules.ts";
-import { decodeRules } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { isClosing } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
@@ -12,6 +11,7 @@ import { factOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { foldersAbove, foldersOf, headersName, isHeadersFile, isWithin } from "../../protocol/records/name.ts";
 import type { Readers } from "../../protocol/requests.ts";
+import { decodeText } from "../../runtime/text.ts";
 import { sha256Of } from "../../storage/body.ts";
 import { exists } from "../folder/write_file.ts";
 import { type BackedFile, backupListName, readBackupList } from "./backup_list.ts";
@@ -91,7 +91,7 @@ function isThere(path: string): boolean {
 async function readHeaders(folder: string, { path, sha256 }: BackedFile): Promise<SiteHeaders | "damaged"> {
   try {
     const bytes = await Deno.readFile(join(folder, path));
-    return sha256Of(bytes) === sha256 ? new SiteHeaders(decodeRules(bytes)) : "damaged";
+    return sha256Of(bytes) === sha256 ? new SiteHeaders(decodeText(bytes)) : "damaged";
   } catch (error) {
     if (error instanceof Deno.errors.NotFound) return "damaged";
     throw error;

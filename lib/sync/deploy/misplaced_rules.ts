@@ -1,8 +1,9 @@
 /** Finds redirects and header fields that apply to nothing, as their file is not at the top of a site. */
 import type { Remote } from "../../client/remote.ts";
-import { decodeRules, readLines, ruleBytesMax, rulePathOf } from "../../files/site/path_table.ts";
+import { readLines, ruleBytesMax, rulePathOf } from "../../files/site/path_table.ts";
 import { redirectsName } from "../../files/site/redirects.ts";
 import { folderAbove, isHeadersFile, quotePath } from "../../protocol/records/name.ts";
+import { decodeText } from "../../runtime/text.ts";
 import type { LocalFile } from "../folder/local_files.ts";
 import { readFile, readHeaders } from "../folder/site_rule_files.ts";
 import { findPublic } from "../public_places.ts";
@@ -41,5 +42,5 @@ export async function findMisplacedRules(remote: Remote, files: readonly LocalFi
 function hasSiteRules(file: LocalFile): boolean {
   if (isHeadersFile(file.name)) return readHeaders(file)?.hasFields === true;
   const bytes = file.name.endsWith(`/${redirectsName}`) && file.size <= ruleBytesMax ? readFile(file.path) : undefined;
-  return bytes !== undefined && readLines(decodeRules(bytes)).length > 0;
+  return bytes !== undefined && readLines(decodeText(bytes)).length > 0;
 }

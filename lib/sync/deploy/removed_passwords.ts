@@ -3,11 +3,11 @@ import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import type { Remote } from "../../client/remote.ts";
 import { guardAmong } from "../../files/access/site_rules.ts";
-import { decodeRules } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { headersName, isHeadersFile, isWithin } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import { decodeText } from "../../runtime/text.ts";
 import { isUsedAsHeaders, type Pending } from "../access/password_rules.ts";
 import { commonName } from "../places.ts";
 import { findPublic } from "../public_places.ts";
@@ -44,7 +44,7 @@ export async function findLosingPassword(remote: Remote, { pending, listed }: {
       if (path === undefined) names.delete(name);
       else names.add(name);
       if (path === undefined || !isHeadersFile(name)) continue;
-      headers.set(name, new SiteHeaders(decodeRules(await Deno.readFile(path))));
+      headers.set(name, new SiteHeaders(decodeText(await Deno.readFile(path))));
     }
     const opened = [...names].filter((name) =>
       !changed.includes(name) && hasPassword(name, old) && !hasPassword(name, headers)
@@ -68,7 +68,7 @@ export async function downloadHeaders(
   const headers = new Map<string, SiteHeaders>();
   for (const record of records.filter(isUsedAsHeaders)) {
     const bytes = await readFile(client, record.name);
-    headers.set(record.name.normalize(), new SiteHeaders(decodeRules(bytes)));
+    headers.set(record.name.normalize(), new SiteHeaders(decodeText(bytes)));
   }
   return headers;
 }

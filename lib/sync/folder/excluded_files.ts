@@ -9,8 +9,9 @@ import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excl
 import { isWithin } from "../../protocol/records/name.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { countText } from "../../runtime/counts.ts";
+import { decodeText } from "../../runtime/text.ts";
 import { namesText } from "../words.ts";
-import { decodeText, isBinary, textBytesMax } from "./read_file.ts";
+import { textBytesMax } from "./read_file.ts";
 
 /** The file in which a user lists what to leave out, by the rules of `.gitignore`. */
 export const ignoreFileName = ".ringignore";
@@ -135,7 +136,7 @@ async function findNames(client: RingClient, name: string): Promise<string[]> {
   return names;
 }
 
-/** How many bytes are enough to recognize a binary file. */
+/** How many bytes are enough to recognize a binary file: text has no NUL. */
 const headBytes = 1024;
 
 /** Private keys as text. Each pattern includes a part of the key itself, as a text may also be about keys. */
@@ -181,7 +182,7 @@ export function readConfidential(
  */
 export function confidentialIn(bytes: Uint8Array, name = ""): string | undefined {
   if (keyBytes.test(bytes.subarray(0, keyStartBytes).toHex())) return "a private key";
-  if (isBinary(bytes.subarray(0, headBytes))) return undefined;
+  if (decodeText(bytes.subarray(0, headBytes)).includes("\0")) return undefined;
   const text = decodeText(bytes);
   if (keyTexts.some((pattern) => pattern.test(text))) {
     return isAboutKeys(text, name) ? undefined : "a private key";

@@ -18,6 +18,7 @@
  */
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { foldersAbove, foldersOf, isWithin, nameError, quotePath, quoteText } from "../../protocol/records/name.ts";
+import { isInvalidText } from "../../runtime/text.ts";
 import { LeftPasswords } from "../backup/backup_readers.ts";
 import { LocalError } from "../local_error.ts";
 import { readTextFile } from "./read_file.ts";
@@ -151,7 +152,7 @@ async function readList(path: string): Promise<PrivateList> {
     throw error;
   }
   const text = await readTextFile(path, "private list");
-  if (text.includes("\ufffd") || text.includes("\0")) {
+  if (isInvalidText(text)) {
     throw new LocalError(`Cannot read the private list in ${quotePath(path)}: save it as UTF-8`);
   }
   const lines = text.normalize().split(/\r\n?|\n/);

@@ -1,10 +1,12 @@
 /** Reads local files: files to upload, and small text files such as secrets and certificates. */
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite";
 import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
 import { partBytesOf } from "../../protocol/internal_files/mount.ts";
 import type { ReadRange } from "../../protocol/pieces.ts";
 import type { ByteRange } from "../../protocol/requests.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
+import { decodeText } from "../../runtime/text.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import { type OpenedFile, SteadyFile } from "./steady_file.ts";
 
@@ -201,8 +203,8 @@ export async function readTextFile(path: string, what: string): Promise<string> 
 }
 
 /**
- * Reads the lines of a text file of any size, in the encodings of {@linkcode decodeText}. Errors of the operating
- * system are passed on.
+ * Reads the lines of a text file that may be too large for {@linkcode decodeText}, in the same encodings. Errors of the
+ * operating system are passed on.
  *
  * @throws {TypeError} if it has another encoding.
  */
@@ -213,29 +215,12 @@ export async function* readLines(path: string): AsyncGenerator<string, void, voi
   let rest = "";
   for (let count = await file.read(buffer); count !== null; count = await file.read(buffer)) {
     const bytes = buffer.subarray(0, count);
-    decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true });
+    decoder ??= new TextDecoder(getBOMEncoding(bytes) ?? "utf-8", { fatal: true });
     const lines = (rest + decoder.decode(bytes, { stream: true })).split(/\r\n?|\n/);
     rest = lines.pop() ?? "";
     yield* lines;
   }
   if (rest !== "") yield rest;
-}
-
-/** Decodes text in UTF-8, or in UTF-16, which PowerShell writes. Removes the byte order mark. */
-export function decodeText(bytes: Uint8Array): string {
-  return new TextDecoder(encodingOf(bytes)).decode(bytes);
-}
-
-/** Whether the beginning of a file has a null character, as no text has. */
-export function isBinary(head: Uint8Array): boolean {
-  return encodingOf(head) === "utf-8" ? head.includes(0) : decodeText(head).includes("\0");
-}
-
-function encodingOf([first, second]: Uint8Array): string {
-  // Without a byte order mark, UTF-16 shows in the zero bytes of ASCII characters. UTF-8 has none.
-  if ((first === 0xff && second === 0xfe) || second === 0) return "utf-16le";
-  if ((first === 0xfe && second === 0xff) || first === 0) return "utf-16be";
-  return "utf-8";
 }
 
 async function fileSource(file: Deno.FsFile, opened: OpenedFile): Promise<UploadSource & { readonly read: ReadRange }> {

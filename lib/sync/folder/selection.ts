@@ -8,7 +8,6 @@
 import { Buffer } from "node:buffer";
 import { basename } from "node:path";
 import ignore, { type Ignore } from "ignore";
-import { decodeRules } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import {
   type ExclusionReason,
@@ -20,6 +19,7 @@ import {
 import { foldersOf, isHeadersFile } from "../../protocol/records/name.ts";
 import { containsSecret, type Fingerprint } from "../../protocol/wire/fingerprint.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
+import { decodeText, isInvalidText } from "../../runtime/text.ts";
 import { ifFound, isDataDirectory } from "../../storage/system/data_directory.ts";
 import { backupListName } from "../backup/backup_list.ts";
 import { LocalError, repairAdvice } from "../local_error.ts";
@@ -141,7 +141,7 @@ export class Selection {
       if (this.#fingerprints?.length === 0 && /\bring\.[\w-]{43}(?![\w-])/.test(content)) return "ring";
       // A person's files may include a web site: the passwords in its `_headers` would open that folder.
       const isRule = isHeadersFile(name) && !this.isWanted(name);
-      return isRule && new SiteHeaders(decodeRules(bytes)).hasPasswords ? "password" : undefined;
+      return isRule && new SiteHeaders(decodeText(bytes)).hasPasswords ? "password" : undefined;
     }
     return confidential === undefined || this.isWanted(name) ? undefined : "key";
   }
@@ -233,7 +233,7 @@ export async function readIgnoreFile(folder: string): Promise<readonly string[]>
     throw isOfSystem ? new LocalError(`${error.message}. ${repairAdvice}`, { cause: error.cause }) : error;
   });
   // With a damaged rule, files that should be ignored would be uploaded. PowerShell appends lines in UTF-16.
-  if (text.includes("\ufffd") || text.includes("\0")) {
+  if (isInvalidText(text)) {
     throw new LocalError(`Cannot read the rules in ${JSON.stringify(path)}: save them as UTF-8`);
   }
   const lines = text.normalize().split(/\r\n?|\n/);

@@ -1,11 +1,12 @@
 /** Reads the files `_headers` and `_redirects` of a site, and finds its service worker, before they are uploaded. */
 import { guardAmong, readersAt } from "../../files/access/site_rules.ts";
-import { decodeRules, describeIgnored, ruleBytesMax } from "../../files/site/path_table.ts";
+import { describeIgnored, ruleBytesMax } from "../../files/site/path_table.ts";
 import { Redirects, redirectsName } from "../../files/site/redirects.ts";
 import { installsWorker, isWorkerName } from "../../files/site/service_workers.ts";
 import { headersProblem, headersTooLarge, SiteHeaders } from "../../files/site/site_headers.ts";
 import { headersName, isHeadersFile, quotePath } from "../../protocol/records/name.ts";
 import type { Readers } from "../../protocol/requests.ts";
+import { decodeText } from "../../runtime/text.ts";
 import { LocalError } from "../local_error.ts";
 import { sizeText } from "../words.ts";
 import type { LocalFile } from "./local_files.ts";
@@ -39,7 +40,7 @@ export function ignoredLinesIn({ path, name, size }: LocalFile, bytes: Uint8Arra
     return [`The servers will ignore ${quotePath(path)}: it is larger than ${sizeText(ruleBytesMax)}`];
   }
   if (bytes === undefined) return [];
-  const text = decodeRules(bytes);
+  const text = decodeText(bytes);
   return describeIgnored(path, (isHeadersFile(name) ? new SiteHeaders(text) : new Redirects(text)).problems);
 }
 
@@ -48,7 +49,7 @@ export function hasServiceWorker(files: readonly LocalFile[]): boolean {
   return files.some(({ name }) => isWorkerName(name)) ||
     files.some(({ name, path, size }) =>
       /\.(html?|m?js)$/i.test(name) && size <= scriptBytesMax &&
-      installsWorker(new TextDecoder().decode(readFile(path)))
+      installsWorker(decodeText(readFile(path) ?? new Uint8Array()))
     );
 }
 
@@ -71,7 +72,7 @@ export function readPasswords(files: readonly LocalFile[]): (name: string) => Re
 /** Parses a local file as a `_headers`; `undefined` if it is too large, or cannot be read. */
 export function readHeaders({ path, size }: LocalFile): SiteHeaders | undefined {
   const bytes = size <= ruleBytesMax ? readFile(path) : undefined;
-  return bytes && new SiteHeaders(decodeRules(bytes));
+  return bytes && new SiteHeaders(decodeText(bytes));
 }
 
 /** Reads a local file; `undefined` if that fails. */

@@ -7,6 +7,7 @@
  */
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { programs } from "../../runtime/system/processes.ts";
+import { decodeText } from "../../runtime/text.ts";
 import { Child, type Command, SetupError } from "./child.ts";
 import { endingsOf, findProgram, languageOf, listFolder, type SourceFiles } from "./find_program.ts";
 import pythonRunner from "./run_python.py" with { type: "text" };
@@ -75,7 +76,7 @@ export const languages: readonly Language[] = [
     mainPattern: javaMain,
     async prepare(path, { output, signal, ownsFolder }) {
       // The copy has the name of its class, and no byte order mark: `javac` insists on both.
-      const source = new TextDecoder().decode(await Deno.readFile(path));
+      const source = decodeText(await Deno.readFile(path));
       const main = findJavaClass(source) ?? basename(path, ".java");
       const copy = `${main.split(".").at(-1)}.java`;
       await Deno.writeTextFile(join(output, copy), source);

@@ -2,6 +2,7 @@
  * A teacher's lessons, as a file of plain text (`docs/teaching.md`). Each line is `Field: text`, and `Lesson:` begins a
  * lesson. Lines that are indented further continue the text. There are no quotes and no escapes: text stays as it is.
  */
+import { decodeText, isInvalidText } from "../../runtime/text.ts";
 import { freshRing, LinkError, type Moment, readLink } from "./experiment.ts";
 import { decodeGoal, goalSentences } from "./goals.ts";
 import { bugHunts } from "./bug_hunts.ts";
@@ -54,6 +55,7 @@ interface Section {
  * @throws {LessonFileError} for the first mistake.
  */
 export function decodeLessons(bytes: Uint8Array): readonly Lesson[] {
+  assertFileSize(bytes.length);
   const sections = splitSections(splitFields(decodeText(bytes)));
   const titles = new Set([...lessons, ...bugHunts].map(({ title }) => title));
   return sections.map((section) => {
@@ -75,26 +77,11 @@ export function assertFileSize(size: number): void {
   if (size > fileBytesMax) throw new LessonFileError(`it is larger than ${fileBytesMax / 1000} kB`);
 }
 
-/** Decodes UTF-8, or UTF-16 with a byte order mark. */
-function decodeText(bytes: Uint8Array): string {
-  assertFileSize(bytes.length);
-  const mark = bytes.subarray(0, 2).join();
-  const encoding = mark === "255,254" ? "utf-16le" : mark === "254,255" ? "utf-16be" : "utf-8";
-  // Older programs end a file with Ctrl-Z.
-  const text = new TextDecoder(encoding).decode(bytes).replace(/\cZ$/, "");
-  const line = splitLines(text).findIndex((each) => /[\0\ufffd]/.test(each)) + 1;
-  if (line > 0) throw mistake({ line }, "this is not UTF-8; save the file as plain text in UTF-8");
-  return text;
-}
-
-function splitLines(text: string): readonly string[] {
-  return text.split(/\r\n|\r|\n/);
-}
-
 function splitFields(text: string): readonly Field[] {
   const fields: Field[] = [];
-  for (const [index, whole] of splitLines(text).entries()) {
+  for (const [index, whole] of text.split(/\r\n|\r|\n/).entries()) {
     const line = index + 1;
+    if (isInvalidText(whole)) throw mistake({ line }, "this is not UTF-8; save the file as plain text in UTF-8");
     const content = whole.trim();
     const indent = whole.length - whole.trimStart().length;
     const last = fields.at(-1);

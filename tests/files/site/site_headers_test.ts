@@ -1,8 +1,8 @@
 import { Buffer } from "node:buffer";
 import { gzipSync } from "node:zlib";
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { decodeRules } from "../../../lib/files/site/path_table.ts";
 import { headersProblem, SiteHeaders } from "../../../lib/files/site/site_headers.ts";
+import { decodeText } from "../../../lib/runtime/text.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { openSite, openSiteAsOwner } from "../../web/open_site.ts";
@@ -100,7 +100,7 @@ Deno.test("passwords that protect nothing close the whole site", () => {
     [`X-A: 1\n${members}`, undefined],
     [Buffer.from(`# f\u00fcr Mitglieder\n${members}`, "latin1"), undefined],
     // Without passwords, everything else is only ignored.
-    [utf16("/assets/*\n  X-A: 1"), undefined],
+    [utf16("/assets/*\n  X-A: 1"), "UTF-8"],
     [Buffer.from("/caf\u00e9/*\n  X-A: 1", "latin1"), undefined],
     ["assets/*\n  X-A: 1", undefined],
     [utf16(members), "UTF-8"],
@@ -120,16 +120,16 @@ Deno.test("passwords that protect nothing close the whole site", () => {
   for (const [content, problem] of cases) {
     const bytes = Buffer.from(content);
     const what = bytes.toString("latin1").slice(-80);
-    const protection = new SiteHeaders(decodeRules(bytes)).flaw;
+    const protection = new SiteHeaders(decodeText(bytes)).flaw;
     assertEquals(protection !== undefined, problem !== undefined, what);
     if (problem === undefined) assertEquals(headersProblem(bytes), undefined, what);
     else assertStringIncludes(headersProblem(bytes) ?? "", problem, what);
   }
-  // With a byte-order mark the text is clear. But servers of older versions would not read it.
+  // With a byte-order mark the text is clear.
   for (const bytes of [utf16(`\ufeff${members}`), utf16(`\ufeff${members}`).swap16()]) {
-    const headers = new SiteHeaders(decodeRules(bytes));
+    const headers = new SiteHeaders(decodeText(bytes));
     assertEquals([headers.flaw, headers.protectionOf("/members/a")?.users.length], [undefined, 1]);
-    assertStringIncludes(headersProblem(bytes) ?? "", "save it as UTF-8");
+    assertEquals(headersProblem(bytes), undefined);
   }
 });
 

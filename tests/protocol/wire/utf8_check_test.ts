@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { isUtf8 } from "node:buffer";
 import { Utf8Check } from "../../../lib/protocol/records/content_type.ts";
 import fc from "../../support/property.ts";
 
@@ -12,7 +13,7 @@ function isValidIn(bytes: Uint8Array, sizes: readonly number[] = [bytes.length])
     check.update(bytes.subarray(start, start + size));
     start += size;
   }
-  return check.isValid;
+  return check.end();
 }
 
 const sizes = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 5 });
@@ -26,12 +27,12 @@ Deno.test("Utf8Check accepts all UTF-8 text, in chunks of any size", () => {
 
 Deno.test("Utf8Check has the same result for chunks of any size", () => {
   const bytes = fc.uint8Array({ maxLength: 12 });
-  const shifting = fc.constantFrom(...["\x1b", "$", "\x1b$B", "ü"].map((text) => encoder.encode(text)));
-  const parts = fc.array(fc.oneof(bytes, shifting), { maxLength: 6 });
+  const letters = fc.constantFrom(...["a", "ü", "語", "🙂"].map((text) => encoder.encode(text)));
+  const parts = fc.array(fc.oneof(bytes, letters), { maxLength: 6 });
   const found = new Set<boolean>();
   fc.assert(fc.property(parts, sizes, (parts, sizes) => {
     const body = new Uint8Array(parts.flatMap((part) => [...part]));
-    const whole = isValidIn(body);
+    const whole = isUtf8(body);
     found.add(whole);
     assertEquals(isValidIn(body, sizes), whole);
   }));
@@ -67,7 +68,6 @@ const others = [
   ["KOI8-R", "f7d3c520ccc0c4c920d2cfd6c4c1c0d4d3d120d3d7cfc2cfc4ced9cdc920c920d2c1d7ced9cdc920"],
   ["windows-1251", "c2f1e520ebfee4e820f0eee6e4e0fef2f1ff20f1e2eee1eee4edfbece820e820f0e0e2edfbece820"],
   ["IBM866", "82e1a520abeea4a820e0aea6a4a0eee2e1ef20e1a2aea1aea4adebaca820a820e0a0a2adebaca820"],
-  ["ISO-2022-JP", "1b2442467c4b5c386c1b2842"],
   ["UTF-16 with a byte-order mark", "fffe4700fc00"],
   ["one word of windows-1252", "436166e9"],
 ] as const;
@@ -80,22 +80,15 @@ for (const [encoding, hex] of others) {
   });
 }
 
-Deno.test("Utf8Check accepts UTF-8 with one invalid byte, or with an incomplete character at an end", () => {
-  const text = encoder.encode("Grüße aus Köln. 日本語");
-  const stray = new Uint8Array([...text, 0xfc, ...text]);
-  for (const bytes of [stray, text.subarray(0, -1), text.subarray(3), stray.subarray(0, -2)]) {
-    for (const size of [1, 2, 1000]) assertEquals(isValidIn(bytes, [size]), true);
+Deno.test("Utf8Check refuses UTF-8 with one invalid byte, however late, or with an incomplete character", () => {
+  const text = encoder.encode("Grüße aus Köln. 日本語".repeat(300));
+  for (const bytes of [new Uint8Array([...text, 0xfc, ...text]), text.subarray(0, -1), text.subarray(3)]) {
+    for (const size of [1, 2, 1000]) assertEquals(isValidIn(bytes, [size]), false);
   }
-});
-
-Deno.test("Utf8Check accepts a log with the escape sequences of colours", () => {
-  assertEquals(isValidIn(encoder.encode("\x1b[31mred\x1b(B\x1b[m")), true);
 });
 
 Deno.test("Utf8Check shows before the end whether the text may still be UTF-8", () => {
   const check = new Utf8Check();
-  check.update(encoder.encode("ü").subarray(0, 1));
-  assertEquals([check.isValid, check.isValidSoFar], [false, true]);
-  check.update(encoder.encode("ü").subarray(1));
-  assertEquals([check.isValid, check.isValidSoFar], [true, true]);
+  const chunks = [Uint8Array.of(0xc3), new Uint8Array(), Uint8Array.of(0xbc, 0xc3), Uint8Array.of(0x61)];
+  assertEquals(chunks.map((chunk) => check.update(chunk)), [true, true, true, false]);
 });

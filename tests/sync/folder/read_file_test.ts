@@ -1,7 +1,8 @@
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { assertNoKey, parseSecret, readSecret } from "../../../lib/cli/connection/credential_files.ts";
-import { decodeText, hashFile, openFile, readTextFile, textBytesMax } from "../../../lib/sync/folder/read_file.ts";
+import { decodeText } from "../../../lib/runtime/text.ts";
+import { hashFile, openFile, readTextFile, textBytesMax } from "../../../lib/sync/folder/read_file.ts";
 import { LocalError } from "../../../lib/sync/local_error.ts";
 import { sampleBytes } from "../../e2e/sample.ts";
 import { needs } from "../../support/permission.ts";
@@ -15,8 +16,6 @@ const saved: [string, Uint8Array<ArrayBuffer>][] = [
   ["UTF-8 with a byte-order mark", new TextEncoder().encode(`\ufeff${secret}\r\n`)],
   ["UTF-16, as PowerShell's > writes it", utf16(`\ufeff${secret}\r\n`, { isLittleEndian: true })],
   ["UTF-16, big endian", utf16(`\ufeff${secret}\r\n`, { isLittleEndian: false })],
-  ["UTF-16 without a byte-order mark", utf16(secret, { isLittleEndian: true })],
-  ["UTF-16, big endian, without a byte-order mark", utf16(secret, { isLittleEndian: false })],
 ];
 
 for (const [encoding, bytes] of saved) {
@@ -24,6 +23,11 @@ for (const [encoding, bytes] of saved) {
     assertEquals(decodeText(bytes).trim(), secret);
   });
 }
+
+Deno.test("a secret in UTF-16 without a byte-order mark is refused with the cause", () => {
+  const text = decodeText(utf16(secret, { isLittleEndian: true }));
+  assertThrows(() => parseSecret(text, "secret"), LocalError, "save it as UTF-8");
+});
 
 Deno.test({
   name: "a secret can be read in every encoding, and a file that is too large is refused",

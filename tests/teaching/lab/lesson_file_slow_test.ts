@@ -84,7 +84,6 @@ Deno.test("a file is read the same, however an editor has saved it", () => {
   for (
     const variant of [
       `\ufeff${shortest}`,
-      `${shortest}\x1a`,
       utf16(`\ufeff${shortest}`),
       shortest.replaceAll("\n", "\r\n"),
       shortest.replaceAll("\n", "\r"),

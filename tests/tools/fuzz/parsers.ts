@@ -9,9 +9,9 @@ import { readFacts } from "../../../lib/files/photos/dates.ts";
 import { readRange } from "../../../lib/files/photos/format.ts";
 import { removeGps } from "../../../lib/files/photos/gps.ts";
 import { withPreviewAsPhoto } from "../../../lib/files/photos/heic_preview.ts";
-import { decodeRules } from "../../../lib/files/site/path_table.ts";
 import { Redirects } from "../../../lib/files/site/redirects.ts";
 import { headersProblem, SiteHeaders } from "../../../lib/files/site/site_headers.ts";
+import { decodeText } from "../../../lib/runtime/text.ts";
 import { findMissingFlags } from "../../../lib/server/health/lasting_flags.ts";
 import { Random } from "../../../lib/simulator/random.ts";
 import { BytesReader } from "../../../lib/storage/body.ts";
@@ -57,7 +57,7 @@ export const parsers: Readonly<Record<string, Parser>> = {
 };
 
 export function useHeaders(bytes: Uint8Array): void {
-  const headers = new SiteHeaders(decodeRules(bytes));
+  const headers = new SiteHeaders(decodeText(bytes));
   assert(headersProblem(bytes) !== undefined || headers.flaw === undefined, "a file that closes its site is accepted");
   for (const path of ruledPaths) {
     assert(/^[\t -~]*$/.test(Object.entries(headers.find(path)).join()), "a header field cannot be sent");
@@ -67,7 +67,7 @@ export function useHeaders(bytes: Uint8Array): void {
 }
 
 export function useRedirects(bytes: Uint8Array): void {
-  const redirects = new Redirects(decodeRules(bytes));
+  const redirects = new Redirects(decodeText(bytes));
   for (const path of ruledPaths) {
     assert(/^[!-~]*$/.test(redirects.find(path)?.location ?? ""), "a location cannot be sent");
   }
