@@ -54,7 +54,6 @@ export const problemKinds = [
   "mirror",
   "dropped",
   "behind",
-  "unknown",
 ] as const;
 
 export type ProblemKind = typeof problemKinds[number];

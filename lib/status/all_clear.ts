@@ -35,7 +35,6 @@ const ofServer: Readonly<Record<string, (server: Holding, key: string) => string
   webhook: ({ name }) => `The webhook of ${name} accepts messages again`,
   unwatched: ({ name }) => `Another server now watches ${name}`,
   behind: ({ name }) => `${name} has caught up`,
-  unknown: ({ name }) => `It is known again whether ${name} has every file`,
   flag: ({ name }, key) => `${name} has its --${flagIn(key)} again`,
 } satisfies { [Kind in ProblemKind]?: (server: Holding, key: string) => string };
 

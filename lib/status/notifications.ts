@@ -44,7 +44,6 @@ const lastingTimes: Readonly<Record<string, number>> = {
   webhook: 20,
   mirror: 60,
   behind: 120,
-  unknown: 2880,
 } satisfies { [Kind in ProblemKind]?: number };
 
 /** How many units a problem must be over before it counts as a new one, if that is not one. */

@@ -26,7 +26,8 @@ export async function* receiveSmall<File extends ListedContent>(
   if (small.length < filesMin) return;
   const client = await remote.connect();
   try {
-    if ((await client.status()).bodies === undefined) return;
+    // A key may not send BODIES.
+    if (client.secret?.user !== undefined) return;
     const requests = groupsOf(small).map((group) => {
       const asked = client.getBodies(group);
       // Avoids an unhandled rejection before its turn.

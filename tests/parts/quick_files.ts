@@ -121,7 +121,6 @@ await loadPart({
   "tests/protocol/wire/stall_test.ts": () => import("../protocol/wire/stall_test.ts"),
   "tests/protocol/wire/utf8_check_test.ts": () => import("../protocol/wire/utf8_check_test.ts"),
   "tests/readme_test.ts": () => import("../readme_test.ts"),
-  "tests/ring/abilities_test.ts": () => import("../ring/abilities_test.ts"),
   "tests/ring/address_test.ts": () => import("../ring/address_test.ts"),
   "tests/ring/circulation/broadcasts_test.ts": () => import("../ring/circulation/broadcasts_test.ts"),
   "tests/ring/circulation/circles_detour_test.ts": () => import("../ring/circulation/circles_detour_test.ts"),

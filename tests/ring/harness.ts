@@ -9,7 +9,7 @@
 import { assert } from "@std/assert";
 import type { CollectAnswer, FileAnswer } from "../../lib/protocol/requests.ts";
 import { listDigest, type Member, type MemberId } from "../../lib/ring/membership/member.ts";
-import { type MemberMessage, messageLevel } from "../../lib/ring/message.ts";
+import type { MemberMessage } from "../../lib/ring/message.ts";
 import { Node, type NodeOptions } from "../../lib/ring/node.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
 import type { Effect, FileRequest, Input, ListCheck, Now, WriteOutcome } from "../../lib/ring/step.ts";
@@ -337,7 +337,6 @@ export class Server {
         list,
         files,
         wall: this.now.wall - this.wallJump,
-        level: messageLevel,
       };
       this.#inbox.push(() => ({ type: "message", link, message: answer }));
     } else if (message.type === "UPDATE" || message.type === "FORWARD") {

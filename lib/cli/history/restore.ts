@@ -21,7 +21,7 @@ import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
 import { formatAgo, formatTime, timeExamples } from "../../sync/past_time.ts";
 import { findEarlierFolder } from "../../sync/ring_files.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
-import { filesText, judgeArrivals, reportGains, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
+import { filesText, judge, reportGains, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
 import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
 import type { Step } from "../../sync/send/step.ts";
 import { shellWord, sizeText } from "../../sync/words.ts";
@@ -424,7 +424,7 @@ export async function printSteps(
   });
   context.print(summary({ ...counts, moved, shown, isPlan: true }));
   const status = await context.status();
-  const verdict = await judgeArrivals(context, possibleSteps(steps), { status });
+  const verdict = await judge(context, possibleSteps(steps));
   const { refusal } = verdict;
   if (skipsRefused && refusal !== undefined) {
     context.warn(`The ring would skip some files, and restore any others, also into public folders. ${refusal}`);
@@ -521,10 +521,7 @@ export async function carryOut(
   const status = options.status ?? await context.status();
   const opensNew = options.opensNew ?? status.site !== undefined;
   const question = { places, ruled, opensNew, before: await askReaders(context, [...places, ...ruled]) };
-  const verdict = await judgeArrivals(context, open, {
-    status,
-    onlyGains: ruled.length === 0 && earlier === undefined,
-  });
+  const verdict = await judge(context, open, { onlyGains: ruled.length === 0 && earlier === undefined });
   confirmReaders(context, verdict, { yes, isMoved: earlier !== undefined });
   const results = send(context, open, { ...options, mode, report: context });
   try {

@@ -63,7 +63,7 @@ export async function restoreDeleted(
   if (dryRun) return await printSteps(context, { steps, json, opensNew: true, skipsRefused: mode === "together" });
   // Without a secret, no file is private, and everybody can restore it: a refusal would guard nothing.
   if (secret === undefined ? mayAsk({ yes }) : !yes) {
-    const { refusal, opened, added } = await judge(context, possibleSteps(steps), { mode: "together", status });
+    const { refusal, opened, added } = await judge(context, possibleSteps(steps));
     const shown = mergeFiles(opened, added);
     if (refusal !== undefined) confirmPublic(`${refusal}. Any other files come back, also into public folders`);
     else if (shown.count > 0) confirmPublic(`Everybody could then read ${filesText(shown)}`);

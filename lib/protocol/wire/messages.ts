@@ -53,6 +53,7 @@ import {
 import { quoteText } from "../records/name.ts";
 import { answerReaders, type ClientAnswer, type ClientRequest, type ErrorAnswer, requestReaders } from "../requests.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
+import { messageForLastRelease, statusForLastRelease } from "./last_release.ts";
 import { ProtocolError } from "./protocol_error.ts";
 import { memberFields } from "./status_messages.ts";
 
@@ -128,7 +129,7 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
         files: readDigest,
         wall: readCount,
       },
-      { full: readTrue, hasSite: readBoolean, level: readCount },
+      { full: readTrue, hasSite: readBoolean },
     ),
   ],
   [
@@ -142,7 +143,7 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
         files: readDigest,
         wall: readCount,
       },
-      { full: readTrue, hasSite: readBoolean, level: readCount, members: readMembers },
+      { full: readTrue, hasSite: readBoolean, members: readMembers },
     ),
   ],
   ["ASK", objectOf({ type: oneOf(["ASK"]), ...envelope, suspect: readId })],
@@ -190,7 +191,6 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
           places: listOf(textUpTo(nameBytesMax), placesMax),
           pages: listOf(readDigest, pageDigestsMax),
         }),
-        level: readCount,
       },
     ),
   ],
@@ -201,7 +201,6 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
       {
         next: readName,
         partial: readTrue,
-        level: readCount,
         fileCount: readCount,
         privateFileCount: readCount,
         compared: readIds,
@@ -414,11 +413,11 @@ export interface EncodedMessage {
 /** Encodes a message between servers. */
 export function encodeMessage(message: MemberMessage): EncodedMessage {
   const hasBody = message.type === "FORWARD" || message.type === "PAGE";
-  if (!hasBody || message.body === undefined) return { head: encodeFrame(message) };
+  if (!hasBody || message.body === undefined) return { head: encodeFrame(messageForLastRelease(message)) };
   const { body, ...rest } = message;
   const isInline = message.type === "PAGE" || body.length <= forwardBytesMax(message);
   assert(isInline, `cannot send ${body.length} bytes with a FORWARD`);
-  return { head: encodeFrame({ ...rest, size: body.length }), body };
+  return { head: encodeFrame(messageForLastRelease({ ...rest, size: body.length })), body };
 }
 
 /** Encodes a request. The caller sends the body of a PUT or a BODY after it. */
@@ -431,6 +430,7 @@ export function encodeRequest(request: ClientRequest | BodyMessage | FetchMessag
  * `size`, as that would announce a body.
  */
 export function encodeAnswer(answer: ClientAnswer | FetchAnswer): Uint8Array {
+  if (answer.type === "STATUS") return encodeFrame(statusForLastRelease(answer));
   if (!("size" in answer) || hasBody(answer)) return encodeFrame(answer);
   const { size: _, ...rest } = answer;
   return encodeFrame(rest);

@@ -1,12 +1,10 @@
 /**
  * Short checks: a CHECK or CHECKED that differs from the last one on its connection only in its number and its clock is
  * sent as `{"again":[numbers,milliseconds]}`, with the two differences. That is most of what idle servers send.
- *
- * A full one has `"short":true` to show that its sender can read the short form. Older servers ignore that field, and
- * never get the short form.
  */
 import type { MemberMessage } from "../../ring/message.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
+import { messageForLastRelease } from "./last_release.ts";
 import { ProtocolError } from "./protocol_error.ts";
 
 type AnyCheck = Extract<MemberMessage, { type: "CHECK" | "CHECKED" }>;
@@ -31,9 +29,9 @@ export function encodeCheck(connection: object, check: AnyCheck): Uint8Array {
   const { sequence, wall, ...others } = check;
   const [before, rest] = [last.sent, JSON.stringify(others)];
   last.sent = { rest, sequence, wall };
-  return before?.rest === rest && last.received?.short === true
+  return before?.rest === rest
     ? encodeFrame({ again: [sequence - before.sequence, wall - before.wall] })
-    : encodeFrame({ ...check, short: true });
+    : encodeFrame(messageForLastRelease(check));
 }
 
 /**

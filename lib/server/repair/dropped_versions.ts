@@ -16,7 +16,7 @@ const log = logger("server");
 /** The versions that a store has dropped for space since it was opened; `undefined` if there are none. */
 export function droppedEarlyIn({ removals }: Pick<Store, "removals">): DroppedEarly | undefined {
   const count = removals.countOf("room");
-  return count.versions === 0 ? undefined : { ...count, namesDeleted: true };
+  return count.versions === 0 ? undefined : count;
 }
 
 /** Logs the versions that one store drops for space. */

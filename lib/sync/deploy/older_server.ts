@@ -1,7 +1,7 @@
-/** A server of 1.4.0 keeps passwords only in a ring with a site folder. This file goes with the support for 1.4.0. */
+/** A server of the last release keeps passwords only in a ring with a site folder. This goes with `last_release.ts`. */
 import { isHeadersFile } from "../../protocol/records/name.ts";
 import type { StatusAnswer, Verdict } from "../../protocol/requests.ts";
-import { localAddressOf } from "../../ring/address.ts";
+import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
 import { LocalError } from "../local_error.ts";
 import { filesText } from "../send/judge.ts";
 
@@ -15,13 +15,14 @@ interface Planned {
 
 /** Throws a {@linkcode LocalError} if a change would open files at a server that does not check for consent. */
 export async function assertKeepsPasswords(
-  { files, status: { site, version, address }, judge }: Planned,
+  { files, status, judge }: Planned,
 ): Promise<void> {
-  if (site !== undefined || parseInt(version ?? "0") >= 2 || !files.some(({ name }) => isHeadersFile(name))) return;
+  const need = findUpgradeNeed([status]);
+  if (status.site !== undefined || need === undefined || !files.some(({ name }) => isHeadersFile(name))) return;
   const { opened } = await judge();
   if (opened === undefined) return;
   throw new LocalError(
-    `Nothing was changed, as a password would end for ${filesText(opened)}. Keep it in _headers; or upgrade ` +
-      `${localAddressOf(address)} first, which cannot check for "! Basic-Auth"`,
+    `Nothing was changed, as a password would end for ${filesText(opened)}. Keep it in _headers; or ${need}, ` +
+      'which cannot check for "! Basic-Auth"',
   );
 }

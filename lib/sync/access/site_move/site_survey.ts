@@ -13,7 +13,6 @@ import { factOf } from "../../../protocol/records/facts.ts";
 import { isFromGuest } from "../../../protocol/records/guest_files.ts";
 import { folderAbove, isHeadersFile } from "../../../protocol/records/name.ts";
 import type { SiteAddress, StatusAnswer } from "../../../protocol/requests.ts";
-import { describeAbsence } from "../../../ring/abilities.ts";
 import { localAddressOf } from "../../../ring/address.ts";
 import { isLive } from "../../../ring/membership/member.ts";
 import { listMarkers } from "../../deploy/spared_files.ts";
@@ -29,7 +28,7 @@ const connectMs = 10_000;
  * Finds out which folders the domains of all running servers show: each knows only its own flags. The connected server
  * asks the others, as this machine may not reach them. Those of which it has no answer are asked directly.
  *
- * @throws {LocalError} If one of them does not answer, or does not know site folders.
+ * @throws {LocalError} If one of them does not answer.
  */
 export async function askDomains(remote: Remote, status: StatusAnswer): Promise<readonly SiteAddress[]> {
   const { health } = await remote.ask((client) => client.status({ withHealth: true }));
@@ -45,10 +44,7 @@ export async function askDomains(remote: Remote, status: StatusAnswer): Promise<
         `can be reached: ${standing.reason}`,
     );
   });
-  const asked = [status, ...answers].flatMap(({ address, keepsSite, sites = [] }) => {
-    if (!keepsSite) throw new LocalError(`${describeAbsence("keepsSite", localAddressOf(address))}: upgrade it`);
-    return sites.filter(({ folder }) => folder !== "");
-  });
+  const asked = [status, ...answers].flatMap(({ sites = [] }) => sites.filter(({ folder }) => folder !== ""));
   const all = [...asked, ...known.flatMap(({ domains = [] }) => domains)];
   return all.map(({ url, folder }) => ({ url, folder: folder.normalize() }));
 }

@@ -1,0 +1,63 @@
+/**
+ * All that this release does for the last one, 1.4.0: servers upgrade one at a time from there, and from no other.
+ *
+ * The fields below are only sent, and nothing here reads them. **They can go as soon as 2.0.0 is the last release.**
+ * Until then, two errors must also keep their words, as 1.4.0 looks for them: "no room left", and `stoppingError`.
+ */
+import { localAddressOf } from "../../ring/address.ts";
+import type { MemberMessage } from "../../ring/message.ts";
+import type { StatusAnswer } from "./status_messages.ts";
+
+/** The oldest release whose servers can be in one ring with this one. */
+export const lastRelease = "1.4.0";
+
+/** Whether a server is too old to be in one ring with this release, or to be used by its clients. */
+export function isTooOld({ version }: Pick<StatusAnswer, "version">): boolean {
+  return compareVersions(version, lastRelease) < 0;
+}
+
+/**
+ * The refusal of a feature that these servers must all have: "upgrade nas first". `undefined` if none of them runs the
+ * last release. A member whose version is not known yet does not count.
+ */
+export function findUpgradeNeed(
+  servers: readonly { readonly address: string; readonly name?: string; readonly version?: string }[],
+): string | undefined {
+  const names = servers.filter(({ version }) => version !== undefined && compareVersions(version, "2.0.0") < 0)
+    .map(({ name, address }) => name ?? localAddressOf(address));
+  return names.length === 0 ? undefined : `upgrade ${names.join(" and ")} first`;
+}
+
+function compareVersions(a: string, b: string): number {
+  const [left, right] = [a.split("."), b.split(".")];
+  return [0, 1, 2].map((index) => parseInt(left[index] ?? "") - parseInt(right[index] ?? "")).find(Boolean) ?? 0;
+}
+
+/** Without one of these fields, 1.4.0 takes a server for one that lacks the feature. */
+const forAll = flagsOf(
+  "bin changes changesFolders judges keepsPrivate keepsSite lines mirrors namesGains namesObjects packs pieces undoesForKeys",
+);
+
+/** The same for requests that a key may not send. */
+const forOwner = flagsOf("bodies expectsBackups knowsComputers listsAccess listsMarked");
+
+function flagsOf(names: string): Readonly<Record<string, true>> {
+  return Object.fromEntries(names.split(" ").map((name) => [name, true]));
+}
+
+/** A STATUS as it is sent, and as `ring status --json` prints it. */
+export function statusForLastRelease(status: StatusAnswer): StatusAnswer {
+  const dropped = status.dropped && { dropped: { ...status.dropped, namesDeleted: true } };
+  // Keys get no `completeness`.
+  return { ...status, ...forAll, ...(status.completeness && forOwner), ...dropped };
+}
+
+/**
+ * A message between servers as it is sent. Without `level`, 1.4.0 drops the facts of new records, and refuses changes of
+ * many files. Without `short`, it sends each CHECK in full.
+ */
+export function messageForLastRelease<Sent extends Pick<MemberMessage, "type">>(message: Sent): Sent {
+  const { type } = message;
+  if (type === "CHECK" || type === "CHECKED") return { ...message, level: 9, short: true };
+  return type === "COMPARE" || type === "PAGE" ? { ...message, level: 9 } : message;
+}
