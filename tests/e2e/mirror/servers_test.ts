@@ -1,8 +1,6 @@
 /** A mirror goes on when servers die, lag, or are restored from a backup. */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { getText } from "../direct_client.ts";
-import { programIn, unpackProgram } from "../older_releases/release.ts";
-import { waitForRing } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { MirroredFolder, versionsOf } from "./mirrored_folder.ts";
 
@@ -80,14 +78,4 @@ testOnMachine("changes at two servers that were apart are all kept", async (mach
   const [, copy = ""] = await a.says(/Conflict in both\.txt: .* Yours is kept: (.*)\n/);
   const result = { "both.txt": "of b", "deleted.txt": "edited", "renamed.txt": "changed" };
   await Promise.all([a.gets({ ...result, [copy]: "of a", "new.txt": "moved" }), b.gets(result)]);
-});
-
-testOnMachine("a mirror does not start while an older server is in the ring", async (machine) => {
-  await unpackProgram(machine, "1cb40d3");
-  const server = await machine.startServer();
-  const older = await machine.startServer(["--prev-port", `${server.port}`], { program: programIn(machine) });
-  await waitForRing([server, older], { withinMs: 60_000 });
-  const { code, stderr } = await machine.run(["mirror", "a", ...server.clientFlags]);
-  assertEquals(code, 1);
-  assertMatch(stderr, /Cannot mirror: \S+ runs ring 0\.1\.0, which cannot report changes to a mirror; upgrade it/);
 });

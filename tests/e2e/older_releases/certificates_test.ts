@@ -15,9 +15,6 @@ const secret = ["--secret-file", "secret"];
 /** The system refuses a connection, or resets one that was still in its queue when the port closed. */
 const notAccepted = /^curl: (\(7\)|\(35\) .*(reset by peer|Broken pipe))/;
 
-/** Older releases also close the connections that have sent no request yet. */
-const cut = /^curl: \((7|35|52|55|56)\)/;
-
 testReleases(
   "two servers are upgraded, a domain is added and one lapses, and a visitor gets no error",
   async (machine, released) => {
@@ -31,16 +28,11 @@ testReleases(
     await machine.run(["server", "--help"]);
     await Deno.writeTextFile(machine.path("secret"), (await machine.run(["secret"])).stdout, { mode: 0o600 });
     const running = new Map<typeof first, ServerProcess>();
-    /** The places whose latest server is of the release. */
-    const older = new Set<typeof first>();
     let [visits, isOver] = [0, false];
     const start = async (at: typeof first, { names, ...options }: ServerOptions & { names: readonly string[] }) => {
       const stopped = running.get(at);
       running.delete(at);
-      if (stopped === undefined || older.has(at)) await stopped?.stop("SIGTERM");
-      else await stopBeforeHandshake(stopped, { host: ip, port: at.https, servername: club, ca });
-      if (options.program === undefined) older.delete(at);
-      else older.add(at);
+      if (stopped) await stopBeforeHandshake(stopped, { host: ip, port: at.https, servername: club, ca });
       const server = await machine.startServer(flagsFor(at, { ip, pebble, names }), options);
       await waitForRing([...running.set(at, server).values()]);
       // A visit that has found this server down must end before the other one stops.
@@ -51,10 +43,9 @@ testReleases(
     const visitBoth = (servername: string) =>
       Promise.all([first, second].map(async (at) => {
         const server = running.get(at);
-        const isOlder = older.has(at);
         const result = await visit({ host: ip, port: at.https, servername, ca });
         const isRestarting = server === undefined || server !== running.get(at);
-        return isRestarting && (isOlder ? cut : notAccepted).test(result) ? "down" : result;
+        return isRestarting && notAccepted.test(result) ? "down" : result;
       }));
     const untilBoth = (name: string, expected: RegExp) =>
       eventually(async () => (await visitBoth(name)).every((result) => expected.test(result)), {
@@ -104,11 +95,11 @@ testReleases(
     }
     assertEquals(errors, []);
 
-    // The released server could order no certificate for these names, and finds one in the combined file.
-    await start(second, { ...released, names: [club, bakery, shop] });
-    await untilBoth(club, /^ok$/);
+    // A rollback finds the certificates that today's servers have stored.
+    await start(second, { ...released, names: [club, shop] });
+    for (const name of [club, shop]) await untilBoth(name, /^ok$/);
   },
-  { only: ["c5a9f00d"], ignore: needsPebble.ignore || needsProgram("curl").ignore },
+  { ignore: needsPebble.ignore || needsProgram("curl").ignore },
 );
 
 testReleases(
@@ -149,9 +140,9 @@ testReleases(
     await until(/error: 421/, { at: second, name: bakery, pebble: real });
     const old = await start(second, { ...released, pebble: real, names });
     await until(/^ok$/, { at: second, pebble: real });
-    assertEquals(old.stderr.includes("Orders a certificate"), false);
+    assertEquals(old.stderr.includes("Ordering a certificate"), false);
   },
-  { only: ["95fd062a"], ignore: needsPebble.ignore || needsProgram("curl").ignore },
+  { ignore: needsPebble.ignore || needsProgram("curl").ignore },
 );
 
 /** The ports of one server. */

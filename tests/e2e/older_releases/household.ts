@@ -275,7 +275,7 @@ async function fill(home: Household): Promise<Facts> {
     "link for adding": await share(home, "folder=inbox/&kind=add&name=Kim"),
   };
 
-  const mirror = ["mirror", "household/mirror", "--from", "shared/", ...home.flags];
+  const mirror = ["mirror", "household/mirror", "--to", "shared/", ...home.flags];
   await home.machine.run(mirror, { program: home.program, until: /equal with the ring/ });
   await home.run("backup", "household/backup");
   const names = [...firstNames, ...laterNames].sort();

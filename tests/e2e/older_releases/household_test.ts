@@ -3,16 +3,16 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { MirroredFolder } from "../mirror/mirrored_folder.ts";
 import type { Machine } from "../ring_process.ts";
 import { type Answers, Household, type Notes } from "./household.ts";
-import { programAt, type Release, releasesWithHousehold, testReleases, unpack } from "./release.ts";
+import { programAt, type Release, releasesWithHousehold, testReleasedData, unpack } from "./release.ts";
 
 const withHousehold = { only: releasesWithHousehold };
 
 /** A new ring for the backup of the household, whose site is `/`. */
 const emptyRing = { data: "empty", flags: ["--site", "/"] };
 
-testReleases(
+testReleasedData(
   "every private file of a release stays private, and every public one public",
-  async (machine, { release }) => {
+  async (machine, release) => {
     const { home, notes } = await startHousehold(machine, { release });
     assertAnswers(await home.answers(notes), notes.opened);
     await home.server.stop("SIGKILL");
@@ -25,9 +25,9 @@ testReleases(
   withHousehold,
 );
 
-testReleases(
+testReleasedData(
   "a backup of a release is restored into a new ring with the same readers",
-  async (machine, { release }) => {
+  async (machine, release) => {
     const { home, notes } = await startHousehold(machine, { release, ...emptyRing });
     await home.run("restore", "/", "--from", "household/backup");
     assertAnswers(await home.answers(notes), notes.restored);
@@ -35,7 +35,7 @@ testReleases(
   withHousehold,
 );
 
-testReleases("a backup of a release is continued, and restored", async (machine, { release }) => {
+testReleasedData("a backup of a release is continued, and restored", async (machine, release) => {
   const { home, notes } = await startHousehold(machine, { release });
   await home.put("photos/a.jpg", "changed");
   assertMatch(await home.run("backup", "household/backup"), /: 1 new or changed .* 0 deleted/);
@@ -47,9 +47,9 @@ testReleases("a backup of a release is continued, and restored", async (machine,
   assertAnswers(await empty.answers(notes), notes.restored);
 }, withHousehold);
 
-testReleases("an incomplete copy of a release's mirror goes on from its state", async (machine, { release }) => {
+testReleasedData("an incomplete copy of a release's mirror goes on from its state", async (machine, release) => {
   const { home, notes } = await startHousehold(machine, { release });
-  const flags = ["--from", "shared/", "--secret-file", "household/secret"];
+  const flags = ["--to", "shared/", "--secret-file", "household/secret"];
   await using mirror = new MirroredFolder(home.machine, "household/mirror", { flags });
   // Without its state, the mirror would bring b.txt back. The unpacked folder is a copy, so a.txt was not deleted.
   mirror.save({ "a.txt": undefined, "own/d.txt": "new" });

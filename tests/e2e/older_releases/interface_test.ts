@@ -1,5 +1,5 @@
 /**
- * Flags, exit codes, routes and metrics of a released version still work. This test has no list of them: it runs the
+ * Flags, exit codes, routes and metrics of the last release still work. This test has no list of them: it runs the
  * released program, and today's program has to offer at least the same.
  */
 import { assert, assertEquals } from "@std/assert";
@@ -60,9 +60,7 @@ testReleases("every HTTP route, JSON field and metric of a release still exists"
     const [then, now] = await Promise.all(servers.map((server) => fetchRoute(server, route)));
     assert(then && now);
     assertEquals([now.status, now.type], [then.status, then.type], route);
-    // While an older server is in the ring, large deletions cannot be undone, so this field is missing.
-    const expected = [...then.content].filter((field) => field !== ".undoBytes number");
-    assertHolds(now.content, new Set(expected));
+    assertHolds(now.content, then.content);
   }
 });
 

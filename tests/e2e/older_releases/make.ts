@@ -1,19 +1,48 @@
 /**
- * Makes an archive of this folder from the commit of a release: its program as one file, the data that two of its
- * servers wrote, a household (`household.ts`), and older versions of large files (`older_versions.ts`).
+ * Makes the archive of a release from its commit, or adds the {@linkcode parts} that the archive lacks.
  *
  *     deno run -A tests/e2e/older_releases/make.ts a824f753
  *
- * First add the commit to the lists in `release.ts`. The archive of a release is never made again, as the tests would
- * then run with other data.
+ * First add the commit to `releases` in `release.ts`. A part is never made again, as the tests would then run with
+ * other data. The program stays in the archive only while `releasesWithProgram` has the release.
  */
+import { cpSync, existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { Machine, type ServerProcess, waitForRing } from "../ring_process.ts";
 import { webUrl } from "../web_front.ts";
-import { encodeName } from "./asking.ts";
+import { encodeName, readHoldings } from "./asking.ts";
 import { makeHousehold } from "./household.ts";
+import { makeLostFiles } from "./lost_files.ts";
+import { makeMirror } from "./mirror.ts";
 import { makeOlderVersions } from "./older_versions.ts";
-import { programIn, releasedIp, releasesWithHousehold } from "./release.ts";
+import {
+  commandFor,
+  type Release,
+  releasedIp,
+  releases,
+  releasesWithDeltas,
+  releasesWithHousehold,
+  releasesWithProgram,
+} from "./release.ts";
+import { makeRingWithoutSite } from "./site_folder.ts";
+
+/** A file or folder in the archives of some releases. */
+interface Part {
+  readonly name: string;
+  readonly of: readonly Release[];
+  /** Makes it on an empty machine. The folder `made` has the parts before it. */
+  make(machine: Machine, program: readonly string[], made: string): Promise<void>;
+}
+
+const parts: readonly Part[] = [
+  { name: "ring-data", of: releases, make: writeData },
+  { name: "holdings.json", of: releases, make: writeHoldings },
+  { name: "household", of: releasesWithHousehold, make: makeHousehold },
+  { name: "mirrored", of: releasesWithHousehold, make: makeMirror },
+  { name: "older", of: releasesWithDeltas, make: makeOlderVersions },
+  { name: "lost", of: ["b001c4b7"], make: makeLostFiles },
+  { name: "without_site", of: ["31be1fd9"], make: makeRingWithoutSite },
+];
 
 /** Returns a text of this size. A body above 64 KiB is stored in a separate file. */
 function textOf(bytes: number): string {
@@ -69,8 +98,8 @@ async function put(server: ServerProcess, [name, type, body]: typeof files[numbe
 }
 
 /** Starts two servers, and puts and deletes files. Both servers are killed, one before the other. */
-async function writeData(machine: Machine): Promise<void> {
-  const options = { ip: releasedIp, program: programIn(machine) };
+async function writeData(machine: Machine, program: readonly string[]): Promise<void> {
+  const options = { ip: releasedIp, program };
   const first = await machine.startServer([], options);
   const second = await machine.startServer(["--prev-port", "4043"], options);
   await waitForRing([first, second]);
@@ -83,37 +112,52 @@ async function writeData(machine: Machine): Promise<void> {
   await first.stop("SIGKILL");
 }
 
+/** Records what the release answers with the data of its first server. */
+async function writeHoldings(machine: Machine, program: readonly string[], made: string): Promise<void> {
+  cpSync(`${made}/ring-data/4043`, machine.path("copy"), { recursive: true });
+  const holdings = await readHoldings(await machine.startServer(["--data", "copy"], { program }));
+  await Deno.writeTextFile(machine.path("holdings.json"), JSON.stringify(holdings, null, 1));
+}
+
 async function run(command: string, args: readonly string[], cwd: string): Promise<void> {
   const { success } = await new Deno.Command(command, { args: [...args], cwd, stdout: "inherit", stderr: "inherit" })
     .output();
   if (!success) throw new Error(`${command} ${args.join(" ")} failed`);
 }
 
-async function make(commit: string): Promise<void> {
+/** Writes the program of a commit into one file. */
+async function bundle(commit: string, path: string): Promise<void> {
   const root = fileURLToPath(new URL("../../../", import.meta.url));
   await using machine = await Machine.create();
-  const source = machine.path("source");
-  await Deno.mkdir(source);
   await run("git", ["archive", "--output", machine.path("source.tar"), commit], root);
-  await run("tar", ["-xf", machine.path("source.tar")], source);
-  await run(Deno.execPath(), ["bundle", "--platform=deno", "--output", machine.path("ring.js"), "main.ts"], source);
+  await run("tar", ["-xf", "source.tar"], machine.directory);
+  await run(Deno.execPath(), ["bundle", "--platform=deno", "--output", path, "main.ts"], machine.directory);
   // The bundler's comments name each package by its path in this machine's cache.
-  const bundle = await Deno.readTextFile(machine.path("ring.js"));
-  await Deno.writeTextFile(machine.path("ring.js"), bundle.replaceAll(/(?:\.\.\/)+\S*?\/npm\/[^/\s]+\//g, "npm/"));
-  await writeData(machine);
-  const hasHousehold = releasesWithHousehold.some((release) => release === commit);
-  if (hasHousehold) {
-    await makeHousehold(machine, programIn(machine));
-    await makeOlderVersions(machine, programIn(machine));
+  const text = await Deno.readTextFile(path);
+  await Deno.writeTextFile(path, text.replaceAll(/(?:\.\.\/)+\S*?\/npm\/[^/\s]+\//g, "npm/"));
+}
+
+async function make(release: Release): Promise<void> {
+  const archive = fileURLToPath(new URL(`${release}.tar.gz`, import.meta.url));
+  await using content = await Machine.create();
+  if (existsSync(archive)) await run("tar", ["-xzpf", archive], content.directory);
+  const source = content.path("ring.js");
+  if (!existsSync(source)) await bundle(release, source);
+  for (const { name, of, make } of parts) {
+    if (!of.includes(release) || existsSync(content.path(name))) continue;
+    await using machine = await Machine.create();
+    await make(machine, commandFor(source), content.directory);
+    await Deno.rename(machine.path(name), content.path(name));
   }
-  const archive = fileURLToPath(new URL(`${commit}.tar.gz`, import.meta.url));
+  if (!releasesWithProgram.some((kept) => kept === release)) await Deno.remove(source);
+  const names = Array.from(Deno.readDirSync(content.directory), ({ name }) => name).sort();
   // A server without the file `reserve`, which has random bytes, writes a new one.
-  await run(
-    "tar",
-    ["--exclude=reserve*", "-czf", archive, "ring.js", "ring-data", ...hasHousehold ? ["household", "older"] : []],
-    machine.directory,
-  );
+  await run("tar", ["--exclude=reserve*", "-czf", archive, ...names], content.directory);
   console.log(`Wrote ${archive}, ${(await Deno.stat(archive)).size} bytes.`);
 }
 
-if (import.meta.main) await make(Deno.args[0] ?? "");
+if (import.meta.main) {
+  const release = releases.find((commit) => commit === Deno.args[0]);
+  if (release === undefined) throw new Error(`Name one of these commits: ${releases.join(", ")}`);
+  await make(release);
+}

@@ -8,16 +8,15 @@ import { type Machine, type ServerProcess, waitForRing } from "../ring_process.t
 import { sha256 } from "../sample.ts";
 import { webUrl } from "../web_front.ts";
 import { countDeltas, deltaCount, olderVersions } from "./older_versions.ts";
-import { programAt, type Release, testReleases, unpack } from "./release.ts";
+import { programAt, type Release, releasesWithDeltas, testReleasedData, unpack } from "./release.ts";
 
-/** The first release that stores differences, and those since 1.0.0. */
-const withDeltas = { only: ["a824f753", "c5a9f00d", "95fd062a", "bf8c8f81", "068f894a", "bd75c9a2"] } as const;
+const withDeltas = { only: releasesWithDeltas };
 
 const expected = olderVersions();
 
-testReleases(
+testReleasedData(
   "every version of a release opens whole, also after a check and a crash",
-  async (machine, { release }) => {
+  async (machine, release) => {
     const start = await unpackOlder(machine, release);
     const server = await start("older/data");
     await assertWhole(server);
@@ -30,7 +29,7 @@ testReleases(
   withDeltas,
 );
 
-testReleases("a new server gets every version of a release", async (machine, { release }) => {
+testReleasedData("a new server gets every version of a release", async (machine, release) => {
   const start = await unpackOlder(machine, release);
   const old = await start("older/data");
   const added = await start("added", "--prev-port", String(old.port));

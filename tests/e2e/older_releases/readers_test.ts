@@ -1,12 +1,9 @@
 /** An upgrade from the last release changes no URL and no reader of a file, also while an old server is in the ring. */
 import { assertEquals, assertRejects } from "@std/assert";
 import { cpSync } from "node:fs";
-import { lastRelease } from "../old_scripts/differences.ts";
 import { testReleases } from "./release.ts";
 import { Access, Belongings, type Readers } from "./ring_access.ts";
 import { ringKinds } from "./ring_kinds.ts";
-
-const ofLastRelease = { only: [lastRelease] } as const;
 
 /** The servers that get writes after the upgrade, in this order. */
 const tags = ["new", "old"];
@@ -45,7 +42,7 @@ for (const [description, { flags = [], hasSecret = true, fill, open, write }] of
       const differences = await Promise.all([compareReaders(upgraded, expected), compareReaders(old, expected)]);
       assertEquals(differences, [[], []], `after writes at the ${tag} server`);
     }
-  }, ofLastRelease);
+  });
 }
 
 testReleases("only a password for a path with a final slash takes readers away", async (machine, released) => {
@@ -63,7 +60,7 @@ testReleases("only a password for a path with a final slash takes readers away",
     "stranger at the page: staff/list.txt: 401 instead of staff/list.txt",
     "alan at the page: staff/list.txt: 401 instead of staff/list.txt",
   ]);
-}, ofLastRelease);
+});
 
 testReleases("an old site stays online when its server joins an empty one of today", async (machine, released) => {
   const belongings = new Belongings(machine);
@@ -85,7 +82,7 @@ testReleases("an old site stays online when its server joins an empty one of tod
   for (const ring of [replacement, old]) {
     assertEquals(await ring.findOpen(), ["docs/manual.txt", "index.html", "new.html"]);
   }
-}, ofLastRelease);
+});
 
 for (const moment of ["before", "after"]) {
   testReleases(
@@ -101,7 +98,6 @@ for (const moment of ["before", "after"]) {
       await old.put("tax.txt", "www/old.html");
       for (const ring of [current, old]) assertEquals(await ring.findOpen(), ["index.html", "old.html"]);
     },
-    ofLastRelease,
   );
 }
 
@@ -115,4 +111,4 @@ testReleases("today's command loses no password at an old server", async (machin
   const withoutRule = () => today.deploy(names, { headers: "/*\n  X-Frame-Options: DENY\n" });
   await assertRejects(withoutRule, Error, "Nothing was changed, as a password would end for ");
   assertEquals(await old.findOpen(), ["index.html"]);
-}, ofLastRelease);
+});

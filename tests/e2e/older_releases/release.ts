@@ -1,17 +1,17 @@
 /**
- * Released versions, whose programs and data have to work with this one.
+ * The releases. The data of each has to open with today's program, and the last one has to work in one ring with it.
  *
- * The archive of a release has its program as one file, `ring.js`, and `ring-data/`, which two of its servers wrote.
- * `make.ts` made them, and lists the files in them. From b001c4b7 on, it also has a ring with private and public things
- * (`household.ts`), and from a824f753 on, older versions that are stored as differences (`older_versions.ts`).
+ * Each release has an archive with the data that its program has written: `make.ts` lists the parts. The archives of
+ * {@linkcode releasesWithProgram} also have that program as one file, `ring.js`.
  *
- * To run only these tests: `deno test -A tests/e2e/older_releases/`. To run an old program by hand:
+ * To run only these tests: `deno test -A tests/e2e/older_releases/`. To run the last release by hand:
  *
- *     tar -xzf tests/e2e/older_releases/298c1a5.tar.gz -C /tmp
+ *     tar -xzf tests/e2e/older_releases/bd75c9a2.tar.gz -C /tmp ring.js
  *     deno run -A --no-config /tmp/ring.js server
  */
 import { fileURLToPath } from "node:url";
 import { runtimeFlags } from "../../../lib/build/permissions.ts";
+import { lastRelease } from "../old_scripts/differences.ts";
 import { ringProgram } from "../ring_bundle.ts";
 import { type Machine, withCodeCache } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
@@ -34,41 +34,46 @@ export const releases = [
 ] as const;
 
 /** The releases that have mirrors, and a household in their archive. */
-export const releasesWithHousehold: readonly Release[] = [
-  "b001c4b7",
-  "a824f753",
-  "31be1fd9",
-  "bc8057f2",
-  "c5a9f00d",
-  "95fd062a",
-  "bf8c8f81",
-  "068f894a",
-  "bd75c9a2",
-];
+export const releasesWithHousehold: readonly Release[] = releases.slice(releases.indexOf("b001c4b7"));
 
-/** The releases that change files one by one, so that a ring with one of them cannot undo a command. */
-export const releasesWithoutUndo: readonly Release[] = ["298c1a5", "10f4301", "1cb40d3"];
+/** The first release that stores versions as differences, and those since 1.0.0. */
+export const releasesWithDeltas: readonly Release[] = ["a824f753", ...releases.slice(releases.indexOf("c5a9f00d"))];
+
+/** The releases whose program is kept: 1.2.0, which is too old for a ring with today's servers, and the last one. */
+export const releasesWithProgram = ["bf8c8f81", lastRelease] as const;
 
 /** One of {@linkcode releases}. */
 export type Release = typeof releases[number];
+
+/** One of {@linkcode releasesWithProgram}. */
+export type ReleaseWithProgram = typeof releasesWithProgram[number];
 
 /** The address of the two servers, at ports 4043 and 4044. No {@linkcode Machine} uses this address. */
 export const releasedIp = "127.15.0.2";
 
 /** A released program on a machine. */
 export interface Released {
-  readonly release: Release;
+  readonly release: ReleaseWithProgram;
   /** The path of its `ring.js`. */
   readonly source: string;
   /** The command that runs it. */
   readonly program: readonly string[];
 }
 
-/** Declares a test for each release, which gets a machine of its own with the released program. */
+/** Declares a test for the data of each release, on a machine of its own. */
+export function testReleasedData(
+  name: string,
+  body: (machine: Machine, release: Release) => Promise<void>,
+  { only = releases }: { only?: readonly Release[] } = {},
+): void {
+  for (const release of only) testOnMachine(`${name} (${release})`, (machine) => body(machine, release));
+}
+
+/** Declares a test that gets a machine of its own with a released program, by default that of the last release. */
 export function testReleases(
   name: string,
   body: (machine: Machine, released: Released) => Promise<void>,
-  { only = releases, ...options }: { only?: readonly Release[]; ignore?: boolean } = {},
+  { only = [lastRelease], ...options }: { only?: readonly ReleaseWithProgram[]; ignore?: boolean } = {},
 ): void {
   for (const release of only) {
     testOnMachine(`${name} (${release})`, async (machine) => {
@@ -79,7 +84,10 @@ export function testReleases(
 }
 
 /** Unpacks the program of a release, which {@linkcode programIn} runs. */
-export async function unpackProgram({ directory }: { readonly directory: string }, release: Release): Promise<void> {
+export async function unpackProgram(
+  { directory }: { readonly directory: string },
+  release: ReleaseWithProgram,
+): Promise<void> {
   await unpack("ring.js", { directory, release });
 }
 
@@ -101,13 +109,14 @@ export async function programAt(machine: Machine, time: number): Promise<readonl
   return [Deno.execPath(), "run", ...flags, `${ringProgram()}/start.js`];
 }
 
-function commandFor(source: string): readonly string[] {
+/** The command that runs the `ring.js` at this path. */
+export function commandFor(source: string): readonly string[] {
   const flags = [...runtimeFlags(), "--no-config", "--no-lock", "--no-npm"];
   return [Deno.execPath(), "run", "--quiet", ...flags, source];
 }
 
 /** Unpacks the program of a release to a path that is the same in all tests: Deno parses each new path again. */
-async function sharedProgram(release: Release): Promise<string> {
+async function sharedProgram(release: ReleaseWithProgram): Promise<string> {
   const cache = fileURLToPath(new URL("../../../.cache", import.meta.url));
   await Deno.mkdir(cache, { recursive: true });
   // Other tests may be reading the file.

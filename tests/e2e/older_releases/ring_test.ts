@@ -1,4 +1,4 @@
-/** Released servers and clients work in one ring with those of today. */
+/** Servers and clients of the last release work in one ring with those of today. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { Authority, needsOpenssl } from "../../support/certificate_authority.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -6,7 +6,7 @@ import { type Machine, type ServerProcess, waitForRing } from "../ring_process.t
 import { sampleBytes, sha256 } from "../sample.ts";
 import { putOverWeb, webUrl } from "../web_front.ts";
 import { encodeName, fetchStatus, waitForSameFiles } from "./asking.ts";
-import { releasesWithoutUndo, testReleases } from "./release.ts";
+import { testReleases } from "./release.ts";
 
 /** Bodies above 64 KiB are sent separately. */
 const bodies: ReadonlyMap<string, Uint8Array<ArrayBuffer>> = new Map([
@@ -91,26 +91,8 @@ testReleases("a released server and today's server form a ring with TLS and a se
     assertEquals([got.stdout, got.stderr], [name, ""]);
   }
   const undo = await second.runClient(["--undo", ...flags]);
-  if (!releasesWithoutUndo.includes(then.release)) return assertEquals(undo.code, 0, undo.stderr);
-  // A server of release 1cb40d3 records its own commands.
-  assertMatch(undo.stderr, /^ring: .*a server runs ring 0\.1\.0/i);
+  assertEquals(undo.code, 0, undo.stderr);
 }, needsOpenssl);
-
-testReleases("while a released server is in the ring, ring undo needs the ID of a command", async (machine, then) => {
-  const now = await machine.startServer();
-  const put = (name: string) => now.runClient(["--put", "-", "--as", name], { stdin: name });
-  await put("before");
-  const joined = await machine.startServer(["--prev-port", "4043"], then);
-  await waitForRing([now, joined]);
-  await put("after");
-  const last = await now.runClient(["--undo"]);
-  assertEquals(last.code, 3);
-  assertMatch(last.stderr, /`ring undo ID` for an older command/);
-  const log = (await now.runClient(["--log"])).stdout;
-  const [, id = ""] = /^(\w+) .*before/m.exec(log) ?? [];
-  assertEquals((await now.runClient(["--undo", id, "--yes"])).code, 0);
-  assertEquals((await now.runClient(["--list"])).stdout, "after\n");
-}, { only: releasesWithoutUndo });
 
 testReleases("small files are deployed and put right after a released server has joined", async (machine, then) => {
   await Deno.mkdir(machine.path("site"));
@@ -177,10 +159,6 @@ testReleases(
     for (const server of servers) {
       for (const other of servers) await put(server, `${server.port}-${other.port}`);
     }
-    // Today's servers change these files at one moment, which the oldest releases do not support. A server learns that
-    // from their first CHECK, and refuses a change that has begun before it.
-    const canUndo = !releasesWithoutUndo.includes(then.release);
-    await eventually(async () => canUndo || (await fetchStatus(first)).undoBytes === undefined, { what: "a CHECK" });
     await Deno.mkdir(machine.path("folder"));
     for (const name of ["a", "b"]) await Deno.writeTextFile(machine.path(`folder/${name}`), name);
     const folder = await first.runClient(["--put", "folder/"]);

@@ -1,5 +1,5 @@
 /**
- * Compares what a change in a large file costs between two folders: with ring, with Syncthing, and with an older ring.
+ * Compares what a change in a large file costs between two folders: with ring, with Syncthing, and with the last release.
  */
 import { fileURLToPath } from "node:url";
 import type { Comparison, Pair, Row } from "../comparison.ts";
@@ -15,7 +15,7 @@ const lines: readonly (readonly [Row, keyof ChangeCosts, (keyof ChangeFigures)?]
   [{ work: "growth of each server for the changed byte", unit: "MB" }, "growthMB"],
   [{ work: "the changed byte arrives, at 10 Mbit/s", peer, unit: "s" }, "slowSeconds", "syncthing"],
   [{ work: "a new file arrives", peer, unit: "s" }, "newSeconds", "syncthing"],
-  [{ work: "a new file arrives", peer: "ring b001c4b7", unit: "s" }, "newSeconds", "release"],
+  [{ work: "a new file arrives", peer: "the last release", unit: "s" }, "newSeconds", "release"],
 ];
 
 export const changes: Comparison = {
