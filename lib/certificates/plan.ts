@@ -34,7 +34,7 @@ const lastLife = 1 / 10;
  */
 const keptMin = { ms: 48 * hourMs, life: 1 / 3 };
 
-/** The facts that the ring records when it gets a certificate. Older releases record none. */
+/** The facts that the ring records when it gets a certificate. A stored certificate may lack them. */
 export interface OrderNote {
   /** The URL of the authority's directory. */
   readonly authority?: string;
@@ -61,7 +61,7 @@ export interface Failure {
   /** When the last attempts began, the latest first. */
   readonly times: readonly number[];
   readonly reason: string;
-  /** Whether the authority had another reason than that it did not find the ring. Older releases do not record this. */
+  /** Whether the authority had another reason than that it did not find the ring. A stored failure may lack it. */
   readonly isRefused?: boolean;
   /** The pause that the authority has asked for, or 0. */
   readonly retryAfterMs: number;
@@ -108,22 +108,6 @@ export function defaultCertificate<Known extends Certificate>(facts: Facts<Known
       one,
     ) => [isValid(one, now), countIn(one, addresses), !isForeign(one, facts), now < one.renewAt, countIn(one, names)],
   );
-}
-
-/**
- * The certificate that should replace `held` in the combined file, if there is one. Servers of older releases read only
- * that file, and use its certificate for all names. `isShared` tells that servers with other names may read it, too.
- */
-export function nextCombined<Known extends Certificate>(
-  { names, certificates, now }: Facts<Known>,
-  { held, isShared }: { readonly held: Certificate | undefined; readonly isShared: boolean },
-): Known | undefined {
-  const served = [...held?.names ?? []].filter((name) => isShared || names.includes(name));
-  const isBetter = (one: Certificate) =>
-    held === undefined ||
-    (isEnding(held, now) ? one.validTo > held.validTo : isNewer(one, held) && countIn(one, served) === served.length);
-  const candidates = certificates.filter((one) => isValid(one, now) && countIn(one, names) > 0 && isBetter(one));
-  return bestOf(candidates, (one) => [countIn(one, names)]);
 }
 
 /** The order to place now, if any. */

@@ -51,8 +51,8 @@ const dayMs = 24 * 60 * 60 * 1000;
 /** How long the list keeps an event, in milliseconds. */
 const eventKeptMs = 7 * dayMs;
 
-/** How long older releases keep a mirror that is away, and a backup after its last try, in milliseconds. */
-const olderKeptMs = { mirror: 30 * dayMs, backup: 100 * dayMs };
+/** How long a list without `isLasting` keeps an absent mirror, and a backup after its last try, in milliseconds. */
+const briefKeptMs = { mirror: 30 * dayMs, backup: 100 * dayMs };
 
 /** The origin of a report. */
 interface Source {
@@ -95,7 +95,7 @@ export interface MirrorList {
   readonly mirrors: readonly ListedMirror[];
   readonly events: readonly ListedEvent[];
   readonly backups: readonly ListedBackup[];
-  /** Absent if an older release has written the list. It may have entries that this release had stopped showing. */
+  /** Whether entries stay until they are dismissed. A list without it may have expired ones that were no longer shown. */
   readonly isLasting?: true;
 }
 
@@ -137,9 +137,9 @@ export const readMirrorReport = objectOf({
 }, {
   /** Absent if the machine has no name. */
   machine: readText,
-  /** More events, of the types that older releases reject in `events`. */
+  /** More events: a mirror may send its `revert` events here. A stored list may have this field, too. */
   laterEvents: listOf(readReportedEvent, mirrorEventsMax),
-  /** When its folder vanished, by its own clock. The state is `stuck` then, as older releases know no other. */
+  /** When its folder vanished, by its own clock. The state is `stuck` then. */
   folderGoneAt: readDate,
   /** The ignored files that the ring lacks, with the first of their names in the folder. Absent if there are none. */
   unsent: readUnsent,
@@ -246,20 +246,10 @@ export function decodeMirrorList(text: string | undefined): MirrorList {
 }
 
 export function encodeMirrorList(list: MirrorList): string {
-  return `${JSON.stringify({ version: 1, ...list, ...splitEvents(list.events) })}\n`;
+  return `${JSON.stringify({ version: 1, ...list })}\n`;
 }
 
-/**
- * The fields for events in a report or a list. Older releases reject unknown types in `events`, but skip unknown
- * fields.
- */
-export function splitEvents<Event extends MirrorEvent>(
-  all: readonly Event[],
-): { events: readonly Event[]; laterEvents?: readonly Event[] } {
-  return { events: [], ...Object.groupBy(all, ({ type }) => type === "revert" ? "laterEvents" : "events") };
-}
-
-/** The state of a mirror whose folder is gone. Older releases show only the stuck entry. */
+/** The state of a mirror whose folder is gone. The stuck entry is for readers that ignore `folderGoneAt`. */
 export function folderGoneFields(since: number) {
   const stuck = [{ name: "", reason: "The folder is gone, perhaps with its disk" }];
   return { state: "stuck", folderGoneAt: Math.round(since), waiting: 0, stuck, stuckCount: 1 } as const;
@@ -297,10 +287,10 @@ export function currentList(
   ).filter((mirror, index, all) => {
     if (!isAway(mirror)) return true;
     const first = all.findIndex((other) => other.key === mirror.key && isSameFolder(other, mirror));
-    return first === index && (list.isLasting || now - mirror.seenAt <= olderKeptMs.mirror);
+    return first === index && (list.isLasting || now - mirror.seenAt <= briefKeptMs.mirror);
   });
   const events = list.events.filter(({ at }) => now - at <= eventKeptMs);
-  const backups = list.backups.filter(({ triedAt }) => list.isLasting || now - triedAt <= olderKeptMs.backup);
+  const backups = list.backups.filter(({ triedAt }) => list.isLasting || now - triedAt <= briefKeptMs.backup);
   return {
     mirrors: mirrors.slice(0, mirrorsMax),
     events: events.slice(0, mirrorEventsMax),

@@ -26,7 +26,7 @@ Deno.test("a certificate is replaced once all servers name another authority, ev
   assertEquals([issuers(world), world.conflict()?.names], [[test], [club]]);
   for (let count = 0; count < 2; count++) await startWith(world, [real, real]);
   assertEquals([issuers(world), world.conflict(), world.problems()], [[test, real], undefined, []]);
-  assertEquals(world.issuerOf(world.shownByRelease(served)), real);
+  assertEquals(world.issuerOf(world.stored(served)), real);
 });
 
 Deno.test("a certificate stays in use while the new authority fails, which is a problem", async () => {

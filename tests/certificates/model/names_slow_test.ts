@@ -36,8 +36,6 @@ for (const fault of faults) {
       await world.start([club, bakery]);
       await world.pass(5 * dayMs, { stepMs: 5 * dayMs, served: [club] });
       assert(world.isValid(world.shown(), club), "a client without SNI");
-      const combined = world.shownByRelease([club, bakery]);
-      assertEquals([combined.isFor(club), combined.isFor(bakery)], [true, day < 75]);
     }
   });
 }
@@ -84,7 +82,7 @@ Deno.test("an upgrade orders nothing before the certificate is due, and then one
   assertEquals(world.authority.orders, []);
   await world.pass(dayMs);
   assertEquals(world.authority.orders, [[club, bakery]]);
-  assertEquals(world.shownByRelease([club, bakery]).endPoint, world.shown(club)?.endPoint);
+  assertEquals(world.stored([club, bakery]).endPoint, world.shown(club)?.endPoint);
 });
 
 for (const count of [1, 12, 99]) {
@@ -96,19 +94,11 @@ for (const count of [1, 12, 99]) {
     await world.start(after, { server: 1 });
     await world.pass(0, { served: after });
     assertEquals(world.authority.orders, [after]);
-    for (const shown of [world.shown(undefined, 1), world.shownByRelease(after)]) {
+    for (const shown of [world.shown(undefined, 1), world.stored(after)]) {
       assert(after.every((name) => world.isValid(shown, name)));
     }
   });
 }
-
-Deno.test("a combined file whose name is cut keeps the names of a server with other flags", async () => {
-  await using world = new World();
-  world.orderAsRelease([...manyNames(12), "y.test"]);
-  await world.start([...manyNames(12), "z.test"]);
-  await world.pass(0, { served: ["z.test"] });
-  assert(world.shownByRelease(manyNames(12)).isFor("y.test"));
-});
 
 Deno.test("each server shows the certificate of its own address to clients without SNI", async () => {
   await using world = new World();
@@ -198,6 +188,6 @@ Deno.test("the files of names that no server has any more are deleted", async ()
   await world.pass(130 * dayMs);
   assertMatch(
     world.backend.namesHere("_ring/certificates/", 10).join(" "),
-    /^club\.test\.pem issued\/\S+ ordering servers\/0$/,
+    /^issued\/\S+ ordering servers\/0$/,
   );
 });

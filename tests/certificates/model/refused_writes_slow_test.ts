@@ -17,7 +17,7 @@ Deno.test("without the quorum, a server gets, renews and keeps certificates, and
     await world.pass(30 * dayMs, { served: [club, shop] });
     assertEquals(world.problems(), []);
   }
-  assertEquals(world.shownByRelease([club, shop]).certificate, world.shown(club)?.certificate);
+  assertEquals(world.stored([club, shop]).certificate, world.shown(club)?.certificate);
   await world.start([club, shop], { server: 1 });
   await world.pass(dayMs, { served: [club, shop] });
   assertEquals(world.authority.issued.length, 5);
@@ -55,7 +55,7 @@ Deno.test("on a full disk, a renewal waits until the certificate is about to exp
   assertEquals(world.authority.issued.length, 3);
   world.isFull = false;
   await world.pass(hourMs, { served });
-  assertEquals(world.shownByRelease(served).certificate, world.shown(club)?.certificate);
+  assertEquals(world.stored(served).certificate, world.shown(club)?.certificate);
 });
 
 Deno.test("on a full disk, a name that fails stays within the limits, and harms no other", async () => {

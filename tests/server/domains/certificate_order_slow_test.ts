@@ -1,5 +1,6 @@
 /** When a server orders a certificate, and how it stores it. These tests need no ring. */
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
+import { hash } from "node:crypto";
 import type { Credentials } from "../../../lib/protocol/wire/credentials.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { SiteCertificate, type SiteCertificateOptions } from "../../../lib/server/domains/site_certificate.ts";
@@ -10,7 +11,7 @@ import { freePort } from "../../support/free_port.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
 
-const fileName = "_ring/certificates/example.org.pem";
+const fileName = `_ring/certificates/issued/${hash("sha256", "example.org")}.pem`;
 
 /** The certificate of the only server of a ring. */
 class Server implements AsyncDisposable {

@@ -1,10 +1,6 @@
 /** A save is a save, whatever its date. Older contents are passed on, and reported with their undo. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import {
-  decodeMirrorList,
-  emptyMirrorList,
-  encodeMirrorList,
-} from "../../../lib/protocol/internal_files/mirror_list.ts";
+import { decodeMirrorList, encodeMirrorList } from "../../../lib/protocol/internal_files/mirror_list.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { folderTexts } from "./folder_texts.ts";
@@ -114,12 +110,13 @@ testWithoutSite("new contents with older dates, and one older content, are no ev
   assert(!/older contents|Conflict/.test(mirrors.a.output), mirrors.a.output);
 });
 
-Deno.test("the list keeps a revert out of the field that release 0.9.0 reads", () => {
+Deno.test("a stored list with reverts in `laterEvents` is read whole, and written with one field", () => {
   const event = { machine: "laptop", path: "/docs", count: 2, name: "a" };
   const events = (["conflict", "revert", "deletion"] as const).map((type, index) => (
     { ...event, type, id: type, at: 3 - index }
   ));
-  const text = encodeMirrorList({ ...emptyMirrorList, events });
-  assertEquals(JSON.parse(text).events, [events[0], events[2]]);
-  assertEquals(decodeMirrorList(text).events, events);
+  const stored = { version: 1, mirrors: [], events: [events[0], events[2]], laterEvents: [events[1]] };
+  const list = decodeMirrorList(JSON.stringify(stored));
+  assertEquals(list.events, events);
+  assertEquals(JSON.parse(encodeMirrorList(list)).events, events);
 });

@@ -10,7 +10,6 @@ import {
   fitText,
   folderGoneFields,
   mirrorEventsMax,
-  splitEvents,
   stuckNamedMax,
 } from "../../../protocol/internal_files/mirror_list.ts";
 import type { MirrorEvent, MirrorReport } from "../../../protocol/requests.ts";
@@ -84,7 +83,7 @@ export class Reporter {
     if (!isNews && isSame(report, sent?.report)) return;
     this.#sent = { client, at: now, report };
     // The answer comes after that of the WATCH which waits on this connection.
-    client.watch(place.prefix, "", { mirror: { ...report, ...splitEvents(report.events) } }).then(
+    client.watch(place.prefix, "", { mirror: report }).then(
       () => this.#events = this.#events.filter((event) => !report.events.includes(event)),
       // That WATCH fails, too, and its error is printed. The next connection gets a new report.
       () => {},
