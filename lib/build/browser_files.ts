@@ -46,6 +46,8 @@ const makers = {
   "owner.js": () => bundleForBrowsers("page/owner.ts", "esm"),
   "thumbnail_worker.js": () => bundleForBrowsers("page/photos/thumbnail_worker.ts", "iife"),
   "inbox_worker.js": () => bundleForBrowsers("page/uploads/inbox_worker.ts", "iife"),
+  "icon-192.png": () => readPicture("page/icon-192.png"),
+  "icon-512.png": () => readPicture("page/icon-512.png"),
   "lab/index.html": () => Deno.readTextFile(join(root, "lib/teaching/lab/page/lab.html")),
   "lab/lab.css": async () => {
     const sheets = labStyles.map((path) => Deno.readTextFile(join(root, "lib", path)));
@@ -90,6 +92,11 @@ export default (name: BrowserFile): string => files[name] ?? "";
   } finally {
     await Deno.remove(directory, { recursive: true });
   }
+}
+
+/** A picture of `lib/`, in base64. */
+async function readPicture(path: string): Promise<string> {
+  return (await Deno.readFile(join(root, "lib", path))).toBase64();
 }
 
 /** One style sheet, without comments, indentation, leading zeros and most line ends: they are a fifth of it. */

@@ -1,6 +1,6 @@
 /**
  * The types of the few functions of Deno's standard library that ring uses. The npm package that
- * brings them (see `imports` in deno.json) holds the same code as the JSR packages, without types.
+ * brings them (see `imports` in deno.json) holds the same code as the JSR packages, without types. `negotiator` has none either.
  */
 declare module "@std/assert" {
   export class AssertionError extends Error {}
@@ -70,4 +70,11 @@ declare module "@std/text" {
 
 declare module "@std/text/levenshtein-distance" {
   export function levenshteinDistance(a: string, b: string): number;
+}
+
+declare module "negotiator" {
+  export default class Negotiator {
+    constructor(request: { headers: Readonly<Record<string, string | undefined>> });
+    encodings<Name extends string>(available: readonly Name[], options: { preferred: readonly Name[] }): Name[];
+  }
 }

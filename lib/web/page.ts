@@ -9,7 +9,6 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { gzipSync } from "node:zlib";
 import browserFile, { type BrowserFile } from "#browser_files";
 import { fullBuildText, isPlainBuild } from "../runtime/permissions.ts";
-import { drawAppIcon } from "./app_icon.ts";
 import { acceptedCodings } from "./files/content_coding.ts";
 import { type Reply, sendReply } from "./http/reply.ts";
 import type { WebRequest } from "./http/request.ts";
@@ -50,7 +49,7 @@ interface Asset {
 const home = once(async () => asset(html, (await browserFile("page.html")).replaceAll('="./', '="./_ring/')));
 
 /** The widths of the icons for home screens, in pixels. */
-const iconSizes = [192, 512];
+const iconSizes = [192, 512] as const;
 
 /** Lets phones put the page on their home screen, and into their share menu (`lib/page/uploads/inbox.ts`). */
 const manifest = {
@@ -82,7 +81,7 @@ const assets = new Map<string, () => Asset | Promise<Asset>>([
   ["/_ring/page.css", built(css, "page.css")],
   ["/_ring/bin.css", built(css, "bin.css")],
   ["/_ring/on_demand.css", built(css, "on_demand.css")],
-  ...iconSizes.map((size) => [`/_ring/icon-${size}.png`, once(() => asset("image/png", drawAppIcon(size)))] as const),
+  ...iconSizes.map((size) => [`/_ring/icon-${size}.png`, picture(`icon-${size}.png`)] as const),
   ["/_ring/manifest.json", always(asset("application/manifest+json", JSON.stringify(manifest)))],
   ["/_ring/page.js", built(javascript, "page.js")],
   ["/_ring/on_demand.js", built(javascript, "on_demand.js")],
@@ -155,6 +154,10 @@ function once<Value>(make: () => Value): () => Value {
 /** A file that the build makes. If the program runs from source, the first request makes it. */
 function built(contentType: string, name: BrowserFile): () => Promise<Asset> {
   return once(async () => asset(contentType, await browserFile(name)));
+}
+
+function picture(name: BrowserFile): () => Promise<Asset> {
+  return once(async () => asset("image/png", Uint8Array.fromBase64(await browserFile(name))));
 }
 
 function asset(contentType: string, content: string | Uint8Array): Asset {

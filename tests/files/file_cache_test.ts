@@ -115,37 +115,37 @@ Deno.test("BodyCache lends a limited number of bytes, and more when some are giv
 
 Deno.test("ByteCache evicts the oldest entry that was not used", () => {
   const cache = new ByteCache<number>(3 * 2048);
-  cache.set("a", 1, 1000);
-  cache.set("b", 2, 1000);
+  cache.keep("a", 1, 1000);
+  cache.keep("b", 2, 1000);
   cache.get("a");
-  cache.set("c", 3, 1000);
-  cache.set("d", 4, 1000);
+  cache.keep("c", 3, 1000);
+  cache.keep("d", 4, 1000);
   assertEquals(["a", "b", "c", "d"].map((key) => cache.get(key)), [1, undefined, 3, 4]);
 });
 
 Deno.test("ByteCache never exceeds its limit", () => {
   const cache = new ByteCache<number>(100_000);
   for (let i = 0; i < 1000; i++) {
-    cache.set(`key ${i % 37}`, i, (i * 7919) % 50_000);
-    assert(cache.bytes <= 100_000, `${cache.bytes} bytes`);
+    cache.keep(`key ${i % 37}`, i, (i * 7919) % 50_000);
+    assert(cache.calculatedSize <= 100_000, `${cache.calculatedSize} bytes`);
   }
 });
 
 Deno.test("ByteCache keeps no value larger than its limit, and drops the old value", () => {
   const cache = new ByteCache<number>(10_000);
-  cache.set("a", 1, 1);
-  cache.set("b", 2, 1);
-  cache.set("a", 3, 20_000);
+  cache.keep("a", 1, 1);
+  cache.keep("b", 2, 1);
+  cache.keep("a", 3, 20_000);
   assertEquals([cache.get("a"), cache.get("b")], [undefined, 2]);
 });
 
 Deno.test("ByteCache counts a replaced value once, and a deleted one not at all", () => {
   const cache = new ByteCache<number>(10_000);
-  cache.set("a", 1, 100);
-  const { bytes } = cache;
-  cache.set("a", 2, 100);
-  assertEquals([cache.bytes, cache.get("a")], [bytes, 2]);
+  cache.keep("a", 1, 100);
+  const bytes = cache.calculatedSize;
+  cache.keep("a", 2, 100);
+  assertEquals([cache.calculatedSize, cache.get("a")], [bytes, 2]);
   cache.delete("a");
   cache.delete("b");
-  assertEquals([cache.bytes, cache.get("a")], [0, undefined]);
+  assertEquals([cache.calculatedSize, cache.get("a")], [0, undefined]);
 });

@@ -14,20 +14,23 @@ const expected: Readonly<Record<Algorithm, string>> = {
 };
 
 for (const algorithm of Object.keys(expected) as Algorithm[]) {
-  Deno.test(`${algorithm} is correct, in whatever pieces the body arrives`, () => {
+  Deno.test(`${algorithm} is correct, in whatever pieces the body arrives`, async () => {
     for (let at = 0; at <= digits.length; at++) {
-      const checksum = createChecksum(algorithm);
+      const checksum = await createChecksum(algorithm);
       checksum.update(digits.subarray(0, at));
       checksum.update(digits.subarray(at));
       assertEquals(Buffer.from(checksum.digest(), "base64").toString("hex"), expected[algorithm]);
     }
   });
 
-  Deno.test(`${algorithm} of a long body is the same in one piece and byte by byte`, () => {
+  Deno.test(`${algorithm} of a long body is the same in one piece and byte by byte`, async () => {
     const body = Uint8Array.from({ length: 1003 }, (_, index) => index * index * 31 & 0xff);
-    const [whole, bytes] = [createChecksum(algorithm), createChecksum(algorithm)];
-    whole.update(body);
-    for (let at = 0; at < body.length; at++) bytes.update(body.subarray(at, at + 1));
+    const [whole, bytes] = [await createChecksum(algorithm), await createChecksum(algorithm)];
+    for (let at = 0; at < body.length; at++) {
+      // Two bodies arrive at the same time.
+      if (at === 500) whole.update(body);
+      bytes.update(body.subarray(at, at + 1));
+    }
     assertEquals(whole.digest(), bytes.digest());
   });
 }

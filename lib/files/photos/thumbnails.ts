@@ -66,7 +66,7 @@ export class Thumbnails {
       return undefined;
     }
     const isStored = file.sha256 !== undefined && this.#disk?.put(file.sha256, { size, thumbnail });
-    if (!isStored) this.#memory.set(key, thumbnail, thumbnail.length);
+    if (!isStored) this.#memory.keep(key, thumbnail, thumbnail.length);
     return thumbnail;
   }
 }

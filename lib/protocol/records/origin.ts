@@ -33,11 +33,11 @@ export function shortenWhat(text: string): string {
 }
 
 /** The origins that were read last, by the field `more`: it is the same in most records of a command. */
-const knownOrigins = new BoundedMap<string | undefined, Origin>(64);
+const knownOrigins = new BoundedMap<string, Origin>(64);
 
 /** Reads the origin of a write from its record. */
 export function originOf({ more }: Pick<FileRecord, "more">): Origin {
-  const known = knownOrigins.get(more);
+  const known = knownOrigins.get(more ?? "");
   if (known !== undefined) return known;
   const { by, computer, login, command, what } = factsOf({ more });
   const origin = {
@@ -47,7 +47,7 @@ export function originOf({ more }: Pick<FileRecord, "more">): Origin {
     ...(command !== undefined && { command }),
     ...(what !== undefined && { what }),
   };
-  knownOrigins.set(more, origin);
+  knownOrigins.set(more ?? "", origin);
   return origin;
 }
 

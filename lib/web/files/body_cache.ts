@@ -86,7 +86,7 @@ export class BodyCache {
       }
       bytes = await reading;
       loan.bytes = bytes;
-      if (bytes !== undefined) this.#kept.set(sha256, bytes, bytes.length);
+      if (bytes !== undefined) this.#kept.keep(sha256, bytes, bytes.length);
     } finally {
       if (bytes === undefined) this.giveBack({ sha256 });
     }

@@ -1,4 +1,5 @@
 /** Carries out the changes of the folder. Those that need a download run in the background (`transfers.ts`). */
+import pLimit from "p-limit";
 import { existsSync } from "node:fs";
 import { RingError } from "../../../client/ring_error.ts";
 import { piecedBytesMin } from "../../../protocol/pieces.ts";
@@ -35,7 +36,6 @@ import type { Leaving } from "./folder_writer.ts";
 import { findProven } from "./proofs.ts";
 import { uploadOf } from "./ring_steps.ts";
 import { canStage, StagedFolder } from "./staged_folder.ts";
-import { TaskQueue } from "./task_queue.ts";
 import { batchBytesMax, cutBatches, groupSteps, type Transfers } from "./transfers.ts";
 
 /** How many files are copied on this machine at the same time. */
@@ -193,17 +193,14 @@ export class FolderChanges {
     if (gets.every(({ record }) => record.size <= batchBytesMax)) await replacing.findProven().catch(() => {});
     const inNewFolders = this.#findInNewFolders(gets);
     const wanted = [...inNewFolders];
-    const queue = new TaskQueue(copiesAtOnceMax);
-    await Promise.all(
-      gets.filter((step) => !inNewFolders.has(step)).map((step) =>
-        queue.run(() =>
-          attempt(step, async () => {
-            const result = await this.#getHere(step, replacing);
-            if (result === "wanted") wanted.push(step);
-            return result === true;
-          })
-        )
-      ),
+    await pLimit(copiesAtOnceMax).map(
+      gets.filter((step) => !inNewFolders.has(step)),
+      (step) =>
+        attempt(step, async () => {
+          const result = await this.#getHere(step, replacing);
+          if (result === "wanted") wanted.push(step);
+          return result === true;
+        }),
     );
     // Each file replaces nothing, so it does no harm if the ring has a newer version by now.
     const added = wanted.filter(({ name }) => !contents.has(name)).map((step) => ({ ...step.record, step }));

@@ -9,6 +9,7 @@
  *
  * Each copy is checked by its hash before it is used.
  */
+import pLimit from "p-limit";
 import process from "node:process";
 import { dirname } from "node:path";
 import type { FileRecord } from "../../../ring/file_record.ts";
@@ -19,7 +20,6 @@ import { randomId } from "../../../storage/store.ts";
 import { hashFile } from "../../folder/read_file.ts";
 import { exists } from "../../folder/write_file.ts";
 import { isMissing, LocalError, localFailure } from "../../local_error.ts";
-import { TaskQueue } from "./task_queue.ts";
 
 /** Smaller files are transferred as usual, in bytes. */
 const copiedBytesMin = 1024 * 1024;
@@ -34,7 +34,7 @@ export class LocalBodies {
   /** The folders `bodies` of these servers; first those that can share blocks with the folder. */
   readonly #folders: readonly string[];
   readonly #sharing: readonly string[];
-  readonly #queue = new TaskQueue(1);
+  readonly #queue = pLimit(1);
 
   /** `servers` are the data folders of the servers on this machine. */
   constructor(root: string, { servers }: { readonly servers: readonly string[] }) {
@@ -72,7 +72,7 @@ export class LocalBodies {
   /** Lets the servers' bodies share the blocks of the file at `source`, unless that has changed. */
   async shareFile(source: string, body: Body): Promise<void> {
     for (const target of findBodies(this.#sharing, body)) {
-      await this.#queue.run(async () => {
+      await this.#queue(async () => {
         if (!exists(target)) return;
         const { mode, uid, gid } = Deno.statSync(target);
         // The same steps as the server takes for a new body. It removes what a crash leaves in `tmp`.

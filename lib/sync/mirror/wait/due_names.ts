@@ -2,6 +2,7 @@
  * Looks at each name that has changed on one side, and reads what `waiting.ts` and the planner need to know of it. The
  * three trees stay as they are.
  */
+import pLimit from "p-limit";
 import { hash } from "node:crypto";
 import { basename } from "node:path";
 import { foldersOf, nameError, parentOf } from "../../../protocol/records/name.ts";
@@ -11,7 +12,6 @@ import { exclusionLines, exclusionSentence, reasonText } from "../../folder/excl
 import { hashFile, textBytesMax } from "../../folder/read_file.ts";
 import { isMissing, LocalError } from "../../local_error.ts";
 import type { Blocked } from "../act/obstacles.ts";
-import { TaskQueue } from "../act/task_queue.ts";
 import { batchBytesMax, type Transfers } from "../act/transfers.ts";
 import { FolderIdentities } from "../folders/folder_identity.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "../note/bookkeeping.ts";
@@ -65,7 +65,7 @@ export class DueNames {
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
   readonly #transfers: Transfers;
-  readonly #hashQueue = new TaskQueue(1);
+  readonly #hashQueue = pLimit(1);
   /** The files of the folder that the ring has deleted, in lower case. They are collected once in a turn, if needed. */
   #deletedInRing: ReadonlySet<string> | undefined;
   /** Whether the last turn has found deletions in the folder. */
@@ -387,7 +387,7 @@ export class DueNames {
   async #hashApart(name: string, facts: FileFacts): Promise<void> {
     this.#books.note(name, { progress: { type: "hashing" } });
     try {
-      await this.#hashQueue.run(() => this.#hash(name, facts));
+      await this.#hashQueue(() => this.#hash(name, facts));
     } catch (error) {
       if (!isMissing(error)) this.#books.postpone(name, error);
     } finally {
