@@ -202,4 +202,3 @@ export function readLines(text: string): readonly { readonly line: number; reado
   return text.split(/\r\n|\n|\r/).map((text, index) => ({ line: index + 1, text: text.trim() }))
     .filter(({ text }) => text !== "" && !text.startsWith("#"));
 }
-export { decodeText as decodeRules } from "../../runtime/text.ts";

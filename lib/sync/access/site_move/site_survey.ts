@@ -5,7 +5,6 @@ import { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
 import { ChangedError, RingError } from "../../../client/ring_error.ts";
 import { compareMembers } from "../../../client/verification.ts";
-import { decodeRules } from "../../../files/site/path_table.ts";
 import { SiteHeaders } from "../../../files/site/site_headers.ts";
 import { internalNames } from "../../../protocol/internal_files/names.ts";
 import { siteFolderOf } from "../../../protocol/internal_files/privacy.ts";
@@ -15,6 +14,7 @@ import { folderAbove, isHeadersFile } from "../../../protocol/records/name.ts";
 import type { SiteAddress, StatusAnswer } from "../../../protocol/requests.ts";
 import { localAddressOf } from "../../../ring/address.ts";
 import { isLive } from "../../../ring/membership/member.ts";
+import { decodeText } from "../../../runtime/text.ts";
 import { listMarkers } from "../../deploy/spared_files.ts";
 import { LocalError } from "../../local_error.ts";
 import { readMirrorList } from "../../mirror/report/listed_mirrors.ts";
@@ -79,7 +79,7 @@ export async function surveyRing(
     if (!isHeadersFile(name) || isFromGuest(record) || factOf(record, "mounted")) continue;
     const bytes = await unlessMissing(readFile(client, record.name));
     if (bytes === undefined) throw new ChangedError([name]);
-    headers.set(folderAbove(name), new SiteHeaders(decodeRules(bytes)));
+    headers.set(folderAbove(name), new SiteHeaders(decodeText(bytes)));
   }
   const { mirrors } = await readMirrorList(client, status);
   const markers = await listMarkers(client);
