@@ -58,11 +58,10 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "server/backend/changes/stored_previews.ts": { lookedAtOnce: 2 },
   "server/access/known_links.ts": { pageRecords: 2 },
   "server/access/marked_files.ts": { markedNamesMax: 3 },
-  "server/backend/older_releases/older_guest_files.ts": { pageRecords: 2 },
+  "conversions/ring_records.ts": { pageRecords: 2 },
   "server/backend/folders.ts": { keptBytesMax: 2000 },
   "server/backend/ring_files.ts": { scannedRecordsMax: 2 },
   "server/buckets/key_order.ts": { pageKeysMax: 2 },
-  "server/backend/older_releases/legacy_objects.ts": { pageRecords: 2 },
   "server/backend/object_index.ts": { writesMax: 2 },
 
   // Files, their readers and their past

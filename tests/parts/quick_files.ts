@@ -326,7 +326,6 @@ await loadPart({
   "tests/tools/chaos/usage_test.ts": () => import("../tools/chaos/usage_test.ts"),
   "tests/tools/ci/e2e_sample_test.ts": () => import("../tools/ci/e2e_sample_test.ts"),
   "tests/tools/lint/circles_test.ts": () => import("../tools/lint/circles_test.ts"),
-  "tests/tools/lint/fences_test.ts": () => import("../tools/lint/fences_test.ts"),
   "tests/tools/lint/plain_english_test.ts": () => import("../tools/lint/plain_english_test.ts"),
   "tests/tools/lint/plugin_test.ts": () => import("../tools/lint/plugin_test.ts"),
   "tests/tools/planted_bugs/finds_test.ts": () => import("../tools/planted_bugs/finds_test.ts"),

@@ -46,14 +46,14 @@ export class ObjectIndex {
       if (previous !== undefined) removed.set(indexNameOf(previous), previous);
     }
     if (added.size + removed.size === 0) return await write();
-    await this.#forEach(added.keys(), (entry) => this.#add(entry));
+    await this.#forEach(added.keys(), async (entry) => void await this.#add(entry));
     const answer = await write();
     await this.#forEach(added.entries(), async ([entry, object]) => {
       const { stamp } = this.#find(object) ?? {};
       if (stamp === undefined) return;
       // Another client may have deleted the older file meanwhile, and the entry with it.
       await this.#add(entry);
-      // An older server may have stored the same object in its own way.
+      // The same object may also be a legacy one (`lib/conversions/legacy_objects.ts`).
       const legacy = this.#look(legacyNameOf(object));
       if (legacy !== undefined && legacy.stamp < stamp) await this.#remove(legacy.name);
     });
@@ -82,21 +82,22 @@ export class ObjectIndex {
     return record?.deleted ? undefined : record;
   }
 
-  /** Adds a file to the index, if it belongs there. */
-  async note(record: Pick<FileRecord, "name" | "more">): Promise<void> {
+  /** Adds a file to the index, if it belongs there. Returns `false` if the ring has refused the entry. */
+  async note(record: Pick<FileRecord, "name" | "more">): Promise<boolean> {
     const object = objectToIndex(record);
-    if (object !== undefined) await this.#add(indexNameOf(object));
+    return object === undefined || await this.#add(indexNameOf(object));
   }
 
-  async #add(entry: string): Promise<void> {
-    if (this.#look(entry) !== undefined || isLongerThan(entry, nameBytesMax)) return;
+  async #add(entry: string): Promise<boolean> {
+    if (this.#look(entry) !== undefined || isLongerThan(entry, nameBytesMax)) return true;
     const put = await receiveFile(this.#backend, { name: entry, size: 0 }, sourceOf(new Uint8Array(0)));
     const { answer: { status, error } } = await this.#backend.request(put);
-    if (status < 300) return;
+    if (status < 300) return true;
     log.warn(() =>
       `Cannot record the S3 key of a file: ${error ?? status}. The file itself is not affected, but S3 may list it ` +
       "by another name. If it does, upload it again"
     );
+    return false;
   }
 
   async #remove(item: string): Promise<void> {

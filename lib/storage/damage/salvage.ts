@@ -228,7 +228,7 @@ class Salvager {
   }
 }
 
-/** The columns of the table `records` in format 4 (`format_4.ts`). */
+/** The columns of the table `records` in format 4 (`lib/conversions/store_formats.ts`). */
 const oldRecordColumns = [...["name", "stamp", "sha256", "size", "content_type", "deleted", "place", "checksum"]];
 
 /** Decodes a row of the table `records`, of format 4 too. */

@@ -8,13 +8,13 @@
  * Source: SQLite, "Write-Ahead Logging" and "Pragma statements".
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
+import { convertTables, oldFormats } from "../../conversions/store_formats.ts";
 import { openSqlite } from "../../runtime/system/sqlite.ts";
 import { listOf, objectOf, readCount, readId, readStamp } from "../../protocol/field.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type Member, type MemberId, membersMax, memberStatuses } from "../../ring/membership/member.ts";
 import { type Stamp, stampZero } from "../../ring/stamp.ts";
 import type { SavedRing } from "../../ring/step.ts";
-import { renameOldTables } from "../older_releases/format_4.ts";
 import { integerOf, type Row, textOf } from "./record_table.ts";
 import { randomId, StoreDamagedError, StoreOpenError } from "../store.ts";
 import { RecordTotals } from "../store_rules.ts";
@@ -25,9 +25,6 @@ export const formatVersion = 7;
 
 /** The format of a store while some of its bodies are deltas ({@linkcode FormatMark}). */
 export const deltasFormat = 8;
-
-/** The older formats that were released. */
-const oldFormatVersions = [4, 6];
 
 /** The columns that format 7 added to the table `server`. */
 const versionColumns = [
@@ -177,8 +174,9 @@ export function openDatabase(path: string, { pagesMax, isNew = true }: DatabaseO
     throw new StoreDamagedError(`The database "${path}" is damaged: its format cannot be ${version}`);
   }
   if (version === 0) create(database, path, isNew);
-  else if (oldFormatVersions.includes(version)) convert(database, version);
-  else if (!isCurrent) {
+  else if (oldFormats.includes(version)) {
+    convertTables(database, { format: version, dormantTable, recordsTable, logTable, versionColumns });
+  } else if (!isCurrent) {
     throw new StoreOpenError(
       `Cannot open "${path}": another version of ring wrote it (format ${version}); ` +
         "use that version, or another data folder",
@@ -260,24 +258,6 @@ function create(database: DatabaseSync, path: string, isNew: boolean): void {
       Date.now(),
     );
     database.exec(`PRAGMA user_version = ${formatVersion}`);
-  });
-}
-
-/** Changes an older format to 7, in one transaction. The records of format 4 are moved later (`format_4.ts`). */
-function convert(database: DatabaseSync, version: number): void {
-  // It becomes durable when the log is opened.
-  new Transactions(database).run(() => {
-    if (version === 4) {
-      database.prepare(dormantTable).run();
-      renameOldTables(database);
-      database.exec(recordsTable);
-    }
-    for (const column of versionColumns) {
-      database.prepare(`ALTER TABLE server ADD COLUMN ${column}`).run();
-    }
-    database.prepare("UPDATE server SET versions_from = ?").run(Date.now());
-    database.prepare(logTable).run();
-    database.prepare(`PRAGMA user_version = ${formatVersion}`).run();
   });
 }
 
@@ -383,7 +363,7 @@ export class ServerTable {
     return String((hasTable ? database.prepare("SELECT facts FROM completeness").get()?.facts : undefined) ?? "{}");
   }
 
-  /** The table is made when it is first needed. It is no part of the format: older programs ignore it. */
+  /** The table is made when it is first needed. It is no part of the format. */
   #saveCompleteness(text: string): void {
     if (text === this.#completenessText()) return;
     this.#database.prepare("CREATE TABLE IF NOT EXISTS completeness (facts TEXT NOT NULL) STRICT").run();

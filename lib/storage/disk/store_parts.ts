@@ -1,5 +1,6 @@
 /** Puts a store on disk together: creates its parts, and connects them. `../DESIGN.md` explains how they work. */
 import type { DatabaseSync } from "node:sqlite";
+import { ConvertedRecords, hasOldTables } from "../../conversions/store_formats.ts";
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import { ThumbnailFiles } from "../bodies/thumbnail_files.ts";
@@ -15,7 +16,6 @@ import { VersionTable } from "../database/version_table.ts";
 import { Transactions, WriteAheadLog } from "../database/write_ahead_log.ts";
 import { BodyFiles } from "../deltas/body_files.ts";
 import { Compaction } from "../deltas/compaction.ts";
-import { ConvertedRecords, hasOldTables } from "../older_releases/format_4.ts";
 import { AbandonedFiles } from "../space/abandoned_files.ts";
 import { BatchWriter } from "../space/batch_writer.ts";
 import { DiskSpace } from "../space/disk_space.ts";

@@ -88,7 +88,7 @@ export async function listRing(client: RingClient, known: readonly BackedFile[])
     ]),
     ...(legacyCount === 0 ? [] : [
       `${countText(legacyCount, ["object of S3 is", "objects of S3 are"])} not in the backup: ` +
-      "upgrade all servers of the ring first",
+      "no file can have such a key. Use an S3 client to download or rename them",
     ]),
   ];
   return {

@@ -52,3 +52,15 @@ testInDirectory("a state from before executable bits keeps its files", (director
   assertEquals(state.findFile("a"), { ...file, isExecutable: false, isOwn: false });
   state.close();
 });
+
+testInDirectory("a state with its private folders by their inodes keeps them", (directory) => {
+  const path = `${directory}/mirror.db`;
+  const old = new MirrorState(path);
+  old.noteFact("privateFolders", JSON.stringify({ 17: "diary", 4: 'a/"b"' }));
+  old.close();
+  for (let start = 0; start < 2; start++) {
+    const state = new MirrorState(path);
+    assertEquals(JSON.parse(state.fact("privateFolders")), ['a/"b"', "diary"]);
+    state.close();
+  }
+});

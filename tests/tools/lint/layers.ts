@@ -4,7 +4,6 @@
  */
 
 import { fileURLToPath } from "node:url";
-import { findFenceFault } from "./fences.ts";
 
 /**
  * For each layer: the others that it may import. A layer is a folder of `lib/`, or a part of one that has rules of its
@@ -14,7 +13,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries({
     "ring": "",
     "protocol": "ring certificates",
-    "storage": "runtime/system protocol ring",
+    "storage": "conversions/store_formats.ts runtime/system protocol ring",
     "storage/bucket": "protocol",
     "certificates": "",
     "certificates/acme": "certificates",
@@ -27,10 +26,14 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map(
     "client": "protocol ring",
     "files": "storage/bucket status/traffic storage protocol ring",
     "files/photos": "runtime/log.ts files storage protocol ring",
-    "sync": "runtime/log.ts runtime/system client files storage protocol ring",
+    "sync": "conversions/mirror_state.ts runtime/log.ts runtime/system client files storage protocol ring",
     "web": "runtime/log.ts storage/bucket albums status status/traffic files/photos files storage protocol ring",
     "server": "runtime/log.ts storage/bucket status status/traffic files/photos web files storage protocol ring " +
-      "certificates certificates/acme",
+      "certificates certificates/acme conversions",
+    // Each conversion is a part of the layer that calls it.
+    "conversions": "runtime/log.ts server web files storage protocol ring",
+    "conversions/store_formats.ts": "storage ring",
+    "conversions/mirror_state.ts": "",
     "library": "runtime/system sync client protocol ring",
     "page": "page/shared albums status protocol",
     "page/shared": "",
@@ -101,8 +104,6 @@ export function findImportFault(file: string, specifier: string): string | undef
   }
   if (!isRelative) return undefined;
   const target = resolve(path, specifier);
-  const fenceFault = target && findFenceFault(path.join("/"), target.join("/"));
-  if (fenceFault !== undefined) return fenceFault;
   const targetLayer = target && layerOf(target);
   if (targetLayer === layer) return (layer === "web" ? findWebFault : findFloorFault)(path, target ?? []);
   if (layer === "ring") return "lib/ring imports nothing from outside itself";

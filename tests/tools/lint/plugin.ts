@@ -85,7 +85,7 @@ const noModuleState: Deno.lint.Rule = {
   },
 };
 
-/** Refuses imports against the direction of the layers (`layers.ts`), or across a fence (`fences.ts`). */
+/** Refuses imports against the direction of the layers (`layers.ts`). */
 const importDirection: Deno.lint.Rule = {
   create(context) {
     const check = (node: Deno.lint.Node, source: Deno.lint.Node | null) => {

@@ -1,5 +1,6 @@
 /**
- * Converts stores of format 4, which the first released version (298c1a5) wrote, while the server is running.
+ * Converts the database of a store to format 7 (`lib/storage/database/schema.ts`). Format 6 only lacks some columns and
+ * the log. The records of format 4, which the first release (298c1a5) wrote, are moved while the server is running.
  *
  * Format 4 has a separate table for small bodies. Moving a million of them takes some minutes, which is too long for a
  * start. So the old tables are only renamed when the store is opened:
@@ -9,14 +10,14 @@
  * 3. Each record is moved in one transaction. So a crash leaves it in exactly one table.
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
-import type { FileRecord } from "../../ring/file_record.ts";
-import { isSha256 } from "../body.ts";
-import { ifSpace } from "../system/disk_error.ts";
-import { decodeRecord, hashColumn, readSound, RecordQuery } from "../database/record_row.ts";
-import { type FoundRow, RecordTable, storedIn } from "../database/record_table.ts";
-import { type ScanOptions, StoreDamagedError } from "../store.ts";
-import { type BucketRange, compareName, keptBody, sortKeyOf } from "../store_rules.ts";
-import type { Transactions } from "../database/write_ahead_log.ts";
+import type { FileRecord } from "../ring/file_record.ts";
+import { isSha256 } from "../storage/body.ts";
+import { ifSpace } from "../storage/system/disk_error.ts";
+import { decodeRecord, hashColumn, readSound, RecordQuery } from "../storage/database/record_row.ts";
+import { type FoundRow, RecordTable, storedIn } from "../storage/database/record_table.ts";
+import { type ScanOptions, StoreDamagedError } from "../storage/store.ts";
+import { type BucketRange, compareName, keptBody, sortKeyOf } from "../storage/store_rules.ts";
+import { Transactions } from "../storage/database/write_ahead_log.ts";
 
 /** How many records are moved in one transaction, which takes some milliseconds. */
 const stepRecords = 64;
@@ -24,8 +25,35 @@ const stepRecords = 64;
 /** The columns of a `RecordRow`. Records of format 4 had no ids, dates or `more`. */
 const columns = `NULL, name, place, stamp, ${hashColumn}, size, content_type, deleted, NULL, checksum, NULL`;
 
-/** Renames the tables of format 4. Called in the transaction that changes the format of the database. */
-export function renameOldTables(database: DatabaseSync): void {
+/** The older formats that were released. */
+export const oldFormats: readonly number[] = [4, 6];
+
+/** The statements that create the parts of format 7. */
+export interface NewParts {
+  readonly dormantTable: string;
+  readonly recordsTable: string;
+  readonly logTable: string;
+  /** Columns of the table `server`. */
+  readonly versionColumns: readonly string[];
+}
+
+/** Changes one of the {@linkcode oldFormats} to 7, in one transaction. */
+export function convertTables(database: DatabaseSync, { format, ...parts }: NewParts & { format: number }): void {
+  // It becomes durable when the log is opened.
+  new Transactions(database).run(() => {
+    if (format === 4) {
+      database.prepare(parts.dormantTable).run();
+      renameOldTables(database);
+      database.exec(parts.recordsTable);
+    }
+    for (const column of parts.versionColumns) database.prepare(`ALTER TABLE server ADD COLUMN ${column}`).run();
+    database.prepare("UPDATE server SET versions_from = ?").run(Date.now());
+    database.prepare(parts.logTable).run();
+    database.prepare("PRAGMA user_version = 7").run();
+  });
+}
+
+function renameOldTables(database: DatabaseSync): void {
   for (const table of ["records", "bodies"]) {
     database.prepare(`ALTER TABLE ${table} RENAME TO former_${table}`).run();
   }
