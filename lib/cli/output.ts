@@ -1,6 +1,7 @@
 /** Writes results to stdout and notes to stderr. */
 import { dim, green } from "@std/fmt/colors";
 import { printable } from "../protocol/records/name.ts";
+import { writeAll, writeAllSync } from "../runtime/write_all.ts";
 import { localFailure } from "../sync/local_error.ts";
 
 /** The reader of stdout has closed it, as `| head` does. The command may stop without an error. */
@@ -33,9 +34,7 @@ export function painterFor(stream: { isTerminal(): boolean }): Painter {
  */
 export async function writeOutput(bytes: Uint8Array): Promise<void> {
   try {
-    for (let written = 0; written < bytes.length;) {
-      written += await Deno.stdout.write(bytes.subarray(written));
-    }
+    await writeAll(Deno.stdout, bytes);
   } catch (cause) {
     throw outputFailure(cause);
   }
@@ -50,9 +49,7 @@ export async function printText(text: string): Promise<void> {
 export function printLine(line: string): void {
   const bytes = new TextEncoder().encode(`${line}\n`);
   try {
-    for (let written = 0; written < bytes.length;) {
-      written += Deno.stdout.writeSync(bytes.subarray(written));
-    }
+    writeAllSync(Deno.stdout, bytes);
   } catch (cause) {
     throw outputFailure(cause);
   }
@@ -66,6 +63,12 @@ export function printNote(text: string): void {
 /** The length of the longest text of a column. */
 export function widthOf(texts: readonly (string | undefined)[]): number {
   return texts.reduce((width, text = "") => Math.max(width, text.length), 0);
+}
+
+/** The lines of a table, with two spaces between its columns. */
+export function columns(rows: readonly (readonly string[])[]): string[] {
+  const widths = rows[0]?.map((_, at) => widthOf(rows.map((row) => row[at]))) ?? [];
+  return rows.map((row) => row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join("  ").trimEnd());
 }
 
 function outputFailure(cause: unknown): unknown {

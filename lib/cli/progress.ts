@@ -1,7 +1,6 @@
 /** The progress bar for transfers that take more than a second. It is shown on stderr, if that is a terminal. */
-import { numberText } from "../runtime/counts.ts";
+import { numberText, sizeText } from "../runtime/counts.ts";
 import type { Progress, ProgressTotals } from "../sync/report.ts";
-import { sizeText } from "../sync/words.ts";
 
 /** How long a transfer runs before the bar appears, in milliseconds. */
 const showAfterMs = 1000;

@@ -1,4 +1,4 @@
-/** Formats whole numbers for the user: in commands, in the server's messages, and on the page. */
+/** Formats numbers and sizes for the user: in commands, in the server's messages, and on the page. */
 
 /** Formats a whole number: `1,204`. The first call of `toLocaleString` would take 15 ms. */
 export function numberText(number: number): string {
@@ -9,4 +9,13 @@ export function numberText(number: number): string {
 export function countText(count: number, noun: string | readonly [one: string, many: string]): string {
   const [one, many] = typeof noun === "string" ? [noun, `${noun}s`] : noun;
   return `${numberText(count)} ${count === 1 ? one : many}`;
+}
+
+/**
+ * Formats a size in bytes with up to three digits: `1.23 kB`. The function of `@std/fmt/bytes` says the same, but its
+ * 0.9 kB would take the first load of the web UI over its limit.
+ */
+export function sizeText(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log10(Math.max(1, bytes)) / 3), 5);
+  return `${Number((bytes / 1000 ** power).toPrecision(3))} ${" kMGTP".charAt(power).trim()}B`;
 }

@@ -1,4 +1,5 @@
 /** Asks the user of a command. Only a terminal gets questions; `lib/sync/consent.ts` has the rule for scripts. */
+import { writeAllSync } from "./write_all.ts";
 
 /** The facts about a command that prevent questions. */
 interface Asking {
@@ -37,7 +38,7 @@ export function askLine(question: string): string | null {
   if (introduce === undefined) return prompt(question);
   introduce();
   const text = new TextEncoder().encode(`${question} `);
-  for (let written = 0; written < text.length;) written += Deno.stderr.writeSync(text.subarray(written));
+  writeAllSync(Deno.stderr, text);
   const answer: number[] = [];
   for (const byte = new Uint8Array(1); Deno.stdin.readSync(byte); answer.push(...byte)) {
     if (byte[0] === lineFeed) return new TextDecoder().decode(Uint8Array.from(answer)).trimEnd();

@@ -6,9 +6,9 @@
  * sentence more prominent: `late` if something needs attention, `warn` if a server or a file is gone, and `alarm` if at
  * least half of the ring is gone.
  */
-import { countText } from "../runtime/counts.ts";
+import { countText, sizeText } from "../runtime/counts.ts";
 import { type Health, namesOf, type Problem, stateOfProblem } from "./problems.ts";
-import { formatMoment, formatPast, formatSize } from "./units.ts";
+import { formatMoment, formatPast } from "./units.ts";
 
 /** A text, a heading, a command, a link, or a button. */
 export type Part =
@@ -238,7 +238,7 @@ function describeCalm(
   if (uploads > 0 || members.some(({ equality }) => equality === "changing")) {
     return calm(`Copying files to ${count === 2 ? "both" : `all ${count}`} servers`);
   }
-  const size = bytes === undefined ? "" : `, ${formatSize(bytes)}`;
+  const size = bytes === undefined ? "" : `, ${sizeText(bytes)}`;
   const stored = files === 0 ? "No files" : files !== undefined && `${countText(files, "file")}${size}`;
   const dismissed = !!health?.dismissed && `You have dismissed ${countText(health.dismissed, "problem")}`;
   // The events of the servers may be newer than the health, and a dismissed problem may be a lack of files.

@@ -1,19 +1,12 @@
-/**
- * Formats sizes and times briefly, for the page and the status. `lib/sync/words.ts` has the exact forms of commands.
- */
+/** Formats times briefly, for the page and for commands. `lib/sync/words.ts` has the exact form of a date. */
 
-const sizeUnits = ["B", "kB", "MB", "GB", "TB"];
-
-/** For example `1.1 kB`. */
-export function formatSize(bytes: number): string {
-  let value = bytes;
-  let unit = 0;
-  while (value >= 1000 && unit < sizeUnits.length - 1) {
-    value /= 1000;
-    unit++;
-  }
-  const digits = unit === 0 || value >= 100 ? 0 : 1;
-  return `${value.toFixed(digits)} ${sizeUnits[unit]}`;
+/** Says how long ago something was: `3 min ago`. */
+export function formatAgo(ms: number): string {
+  const seconds = Math.max(0, Math.floor(ms / 1000));
+  if (seconds < 60) return `${seconds} s ago`;
+  if (seconds < 3600) return `${Math.floor(seconds / 60)} min ago`;
+  if (seconds < 48 * 3600) return `${Math.floor(seconds / 3600)} h ago`;
+  return `${Math.floor(seconds / 86_400)} days ago`;
 }
 
 /**
@@ -22,12 +15,8 @@ export function formatSize(bytes: number): string {
  * @param time in milliseconds since 1970
  */
 export function formatAge(time: number): string {
-  const seconds = Math.max(0, Math.round((Date.now() - time) / 1000));
-  if (seconds < 5) return "just now";
-  if (seconds < 60) return `${seconds} s ago`;
-  if (seconds < 3600) return `${Math.floor(seconds / 60)} min ago`;
-  if (seconds < 86_400) return `${Math.floor(seconds / 3600)} h ago`;
-  return formatMoment(time);
+  const ms = Date.now() - time;
+  return ms < 5000 ? "just now" : ms < 86_400_000 ? formatAgo(ms) : formatMoment(time);
 }
 
 /**
@@ -127,3 +116,4 @@ export const largeDeletionBytes = 10_000_000;
 export function formatDay(time: number): string {
   return new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
 }
+export { sizeText as formatSize } from "../runtime/counts.ts";

@@ -1,13 +1,7 @@
-/** Formats sizes, dates and names exactly, for the output of commands. `lib/status/units.ts` has the rounded forms. */
-import { format as formatBytes } from "@std/fmt/bytes";
+/** Formats dates and names exactly, for the output of commands. `lib/status/units.ts` has the rounded forms. */
 import { system } from "../runtime/system/system.ts";
 
 export { namesText } from "../protocol/records/name.ts";
-
-/** Formats a size: `1.23 kB`. */
-export function sizeText(bytes: number): string {
-  return formatBytes(bytes);
-}
 
 /** Quotes a word of a command that the user may copy into a shell. */
 export function shellWord(word: string): string {
@@ -26,3 +20,4 @@ export function dateText(date: Date, { hasSeconds = false } = {}): string {
   const time = `${hours}:${minutes}${hasSeconds ? `:${seconds}` : ""}`;
   return `${date.getFullYear()}-${month}-${day} ${time}`;
 }
+export { sizeText } from "../runtime/counts.ts";

@@ -1,6 +1,6 @@
 /** A line between clients and a server, which counts the bytes and can break. */
 import { parseAddress } from "../../lib/ring/address.ts";
-import { writeAll } from "../../lib/sync/folder/read_file.ts";
+import { writeAll } from "../../lib/runtime/write_all.ts";
 import { ip } from "../server/ring.ts";
 
 /** Passes connections on to a server. */

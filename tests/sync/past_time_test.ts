@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { formatAgo, formatTime, parsePastTime } from "../../lib/sync/past_time.ts";
+import { formatTime, parsePastTime } from "../../lib/sync/past_time.ts";
 import { needs } from "../support/permission.ts";
 import fc from "../support/property.ts";
 
@@ -107,9 +107,4 @@ Deno.test({
       "Sun 29 Mar 2026, 03:30 (UTC+2)",
     ]);
   },
-});
-
-Deno.test("formatAgo() uses the largest unit that is precise enough", () => {
-  const ages = [5000, 180_000, 7_200_000, 100_000_000, 5 * 86_400_000, -50];
-  assertEquals(ages.map(formatAgo), [...["5 s ago", "3 min ago", "2 h ago", "27 h ago", "5 days ago", "0 s ago"]]);
 });

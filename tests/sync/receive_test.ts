@@ -5,7 +5,7 @@ import { getFiles } from "../../lib/cli/files/get.ts";
 import { FrameConnection } from "../../lib/protocol/wire/connection.ts";
 import { encodeAnswer } from "../../lib/protocol/wire/messages.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
-import { writeAll } from "../../lib/sync/folder/read_file.ts";
+import { writeAll } from "../../lib/runtime/write_all.ts";
 import { CollectingContext } from "../cli/owner.ts";
 import { type Script, withServer } from "../client/fake_server.ts";
 import { fileAnswer, hashOf } from "../client/scripted_client.ts";

@@ -11,8 +11,9 @@ import {
 import { type Computer, decodeComputer, encodeComputer, isActive } from "../../protocol/internal_files/computer.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { printable, quoteText } from "../../protocol/records/name.ts";
+import { sizeText } from "../../runtime/counts.ts";
 import { findRecord, readText, unlessMissing } from "../../sync/ring_files.ts";
-import { shellWord, sizeText } from "../../sync/words.ts";
+import { shellWord } from "../../sync/words.ts";
 import type { CommandContext } from "../context.ts";
 import { readKeyNow } from "./links.ts";
 

@@ -2,9 +2,9 @@
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { quoteText } from "../../protocol/records/name.ts";
+import { sizeText } from "../../runtime/counts.ts";
 import { findRecord } from "../../sync/ring_files.ts";
 import type { Upload } from "../../sync/send/step.ts";
-import { sizeText } from "../../sync/words.ts";
 import type { CommandContext, JsonFields } from "../context.ts";
 import type { RemoteFile } from "./list.ts";
 import type { Tally } from "./tally.ts";

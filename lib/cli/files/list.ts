@@ -9,10 +9,10 @@ import { isPublished, isPublishedAlone } from "../../protocol/internal_files/pri
 import { foldersAbove, isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
 import type { Privacy, StatusAnswer } from "../../protocol/requests.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
-import { countText, numberText } from "../../runtime/counts.ts";
+import { countText, numberText, sizeText } from "../../runtime/counts.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
-import { dateText, sizeText } from "../../sync/words.ts";
+import { dateText } from "../../sync/words.ts";
 import { withWhereabouts } from "../trash/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";

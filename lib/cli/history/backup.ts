@@ -2,7 +2,7 @@
 import { dirname } from "node:path";
 import { isInternalFile } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
-import { countText, numberText } from "../../runtime/counts.ts";
+import { countText, numberText, sizeText } from "../../runtime/counts.ts";
 import { makeBackup } from "../../sync/backup/backup.ts";
 import { planBackup } from "../../sync/backup/backup_plan.ts";
 import { reportBackup } from "../../sync/backup/backup_report.ts";
@@ -11,7 +11,7 @@ import type { NextFiles } from "../../sync/backup/next_files.ts";
 import { heldText, type Rotation } from "../../sync/backup/retention.ts";
 import { assertConsent } from "../../sync/consent.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { namesText, shellWord, sizeText } from "../../sync/words.ts";
+import { namesText, shellWord } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";

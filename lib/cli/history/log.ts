@@ -8,14 +8,14 @@ import { originOf } from "../../protocol/records/origin.ts";
 import type { LoggedCommand } from "../../protocol/requests.ts";
 import { logRecordsMax } from "../../protocol/wire/history_messages.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { numberText } from "../../runtime/counts.ts";
+import { numberText, sizeText } from "../../runtime/counts.ts";
+import { formatAgo } from "../../status/units.ts";
 import { compareStamps } from "../../storage/versions/version_rules.ts";
-import { formatAgo } from "../../sync/past_time.ts";
-import { dateText, sizeText } from "../../sync/words.ts";
+import { dateText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { readFileName } from "../flags/ring_names.ts";
-import { widthOf } from "../output.ts";
+import { columns } from "../output.ts";
 
 /** How many commands `ring log` shows. */
 const logLengthDefault = 20;
@@ -136,14 +136,6 @@ function describeMove({ from, to, files }: NonNullable<LoggedCommand["move"]>, m
   return `moved ${files === 1 ? "" : `${numberText(files)} files from `}${from || "/"} to ${to || "/"}${others}`;
 }
 
-/** Pads all columns but the last. */
-export function columns(rows: readonly (readonly string[])[]): string[] {
-  const widths = rows[0]?.map((_, at) => widthOf(rows.map((row) => row[at]))) ?? [];
-  return rows.map((row) =>
-    row.map((cell, at) => at === row.length - 1 ? cell : cell.padEnd(widths[at] ?? 0)).join("  ")
-  );
-}
-
 function commandJson({ from, until, ...command }: LoggedCommand): Record<string, unknown> {
   return { ...command, from: new Date(from), until: new Date(until) };
 }
@@ -171,7 +163,7 @@ async function showVersions(context: CommandContext, name: string): Promise<Outc
       const date = dateText(new Date(stampMillis(record.stamp)), { hasSeconds: true });
       return [size, date, command, computer, names ? `${what} (${names})` : what];
     });
-    for (const line of columns(rows)) context.print(line.trimEnd());
+    for (const line of columns(rows)) context.print(line);
     const json = versions.map((record) => {
       const { stamp, size, sha256, contentType, deleted } = record;
       const written = new Date(stampMillis(stamp));

@@ -3,14 +3,14 @@ import { optional } from "../../protocol/field.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { DeletedFile } from "../../protocol/requests.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { countText } from "../../runtime/counts.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
 import { formatTime } from "../../sync/past_time.ts";
 import { findEarlierFolder } from "../../sync/ring_files.ts";
-import { dateText, shellWord, sizeText } from "../../sync/words.ts";
+import { dateText, shellWord } from "../../sync/words.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
 import type { PastTime } from "../flags/flag_value.ts";
 import { resolveTime } from "../history/command_time.ts";
-import { columns } from "../history/log.ts";
+import { columns } from "../output.ts";
 import { downloadCommand, findPlace, readTrash } from "./read_trash.ts";
 import { wayOfKeys } from "./whereabouts.ts";
 

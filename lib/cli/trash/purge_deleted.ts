@@ -2,8 +2,8 @@
 import type { EmptyOptions } from "../../client/trash.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { type PurgedName, sizesOfPurged } from "../../protocol/wire/trash_messages.ts";
-import { countText } from "../../runtime/counts.ts";
-import { namesText, sizeText } from "../../sync/words.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
+import { namesText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { confirmDeletion } from "../files/delete.ts";
 import { noteLastCommand } from "../history/last_command.ts";

@@ -1,6 +1,7 @@
 /**
  * Deletes files and folders. Asks for confirmation only if Undo is impossible, as the ring keeps no older versions.
  */
+import { sizeText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl } from "../addresses.ts";
 import { beginCommand, send } from "../command.ts";
@@ -9,7 +10,7 @@ import { describeNames } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
 import type { OnProgress } from "../controls/actions.ts";
 import { ask } from "../controls/question.ts";
-import { capitalize, formatSize, largeDeletionBytes } from "../../status/units.ts";
+import { capitalize, largeDeletionBytes } from "../../status/units.ts";
 
 /** The most names in the question for confirmation. */
 const namesMax = 5;
@@ -55,7 +56,7 @@ export async function deleteFiles(
   }
   if (deleted === 0) return { text: `Already deleted: ${describeNames(names)}`, gone };
   const kept = loss === "" && bytes >= largeDeletionBytes
-    ? `. ${formatSize(bytes)} are kept for Undo. To free the disk space, click Empty under Deleted files`
+    ? `. ${sizeText(bytes)} are kept for Undo. To free the disk space, click Empty under Deleted files`
     : "";
   const note = describeBundles(found);
   return { text: `${describeNames(names)} deleted from all servers${kept}${note && `. ${note}`}`, ...result };

@@ -1,9 +1,8 @@
 /** Downloads: one file as it is, several as one archive, which the server makes (`lib/files/photos/archives.ts`). */
-import { countText } from "../../runtime/counts.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
 import { downloadAttributes, fileUrl, home, ringUrl } from "../addresses.ts";
 import { call, reasonIn } from "../command.ts";
 import { element } from "../shared/element.ts";
-import { formatSize } from "../../status/units.ts";
 
 /**
  * The longest query that names the files itself, in characters. Such a download goes on after a restart of the server.
@@ -31,7 +30,7 @@ export async function startDownload(names: readonly string[]): Promise<string | 
   const query = `${named}`.length <= queryLengthMax ? named : new URLSearchParams({ selection: selection ?? "" });
   query.set("zone", Intl.DateTimeFormat().resolvedOptions().timeZone);
   if (files > 0) element("a", { href: ringUrl(home, `zip?${query}`), download: "" }).click();
-  const begun = `Downloading ${countText(files, "file")}, ${formatSize(bytes)}.`;
+  const begun = `Downloading ${countText(files, "file")}, ${sizeText(bytes)}.`;
   const left = `Left out: ${countText(refused, "file")} that may say where they were taken.`;
   return [files > 0 && begun, refused > 0 && left].filter(Boolean).join(" ");
 }

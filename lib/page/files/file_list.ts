@@ -3,7 +3,7 @@
  * `list_gallery.ts` chooses its look, `list_rows.ts` renders it, and `list_keys.ts` and `list_focus.ts` move through
  * it.
  */
-import { countText } from "../../runtime/counts.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
 import type { Actions } from "../controls/actions.ts";
 import { announce } from "../controls/announcer.ts";
 import type { ChosenIn } from "./bundles.ts";
@@ -25,7 +25,7 @@ import { parentOf } from "./names.ts";
 import type { FileChange } from "../servers/ring.ts";
 import { fileRoute } from "../route.ts";
 import type { Selection } from "./selection.ts";
-import { formatPast, formatSize } from "../../status/units.ts";
+import { formatPast } from "../../status/units.ts";
 import type { ViewerActions } from "../photos/viewer.ts";
 
 type SortKey = "name" | "size" | "modified";
@@ -326,7 +326,7 @@ export class FileList {
     const count = isPartial
       ? `The first ${countText(entriesMax, "file")}; search for the others`
       : `${isMore ? "more than " : ""}${countText(files, "file")}`;
-    const text = search !== "" ? `${count} found` : isMore ? count : `${count}, ${formatSize(size)}`;
+    const text = search !== "" ? `${count} found` : isMore ? count : `${count}, ${sizeText(size)}`;
     setText(this.#summary, !isLoaded || this.#tiles.length === 0 ? "" : text);
   }
 

@@ -1,5 +1,6 @@
 /** The panel of a file: its preview, its address, and buttons for actions. */
 import type { Version } from "../../protocol/http_replies.ts";
+import { sizeText } from "../../runtime/counts.ts";
 import { downloadAttributes, fileUrl, lacksFiles, publicUrl, tabUrl } from "../addresses.ts";
 import { copyLine } from "../controls/copy_line.ts";
 import { onPress } from "../controls/presses.ts";
@@ -14,7 +15,7 @@ import { contentQuery, type Source } from "../photos/thumbnail_urls.ts";
 import { mayChange } from "../login/rights.ts";
 import type { Ring } from "../servers/ring.ts";
 import { fileRoute, readRoute } from "../route.ts";
-import { formatMoment, formatSize } from "../../status/units.ts";
+import { formatMoment } from "../../status/units.ts";
 import { readVersions, versionList, versionUrl } from "../history/versions.ts";
 
 /** Shows the current or an older version of one file. */
@@ -147,7 +148,7 @@ export class FilePanel {
       : { ...this.#seen, modified: Date.parse(this.#seen.written) };
     if (size === undefined) return [];
     const list = facts([
-      ["Size", formatSize(size)],
+      ["Size", sizeText(size)],
       ["Changed", formatMoment(modified)],
       ["Type", describeKind({ name: this.#name, contentType })],
     ]);

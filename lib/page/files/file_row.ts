@@ -1,6 +1,6 @@
 /** One entry of the list of files: a row of the table, or a tile. */
 import type { Lock } from "../../protocol/http_replies.ts";
-import { countText } from "../../runtime/counts.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
 import { downloadAttributes } from "../addresses.ts";
 import { element } from "../shared/element.ts";
 import { isFolder, isPicture, isVideo } from "../../albums/file_kind.ts";
@@ -8,7 +8,7 @@ import type { Entry } from "./folder.ts";
 import { fileIcon, icon } from "../controls/icon.ts";
 import { lastPart, parentOf } from "./names.ts";
 import { fileRoute } from "../route.ts";
-import { formatAge, formatExactly, formatSize, stampMillis } from "../../status/units.ts";
+import { formatAge, formatExactly, stampMillis } from "../../status/units.ts";
 
 /** Deletes files and folders, and restores an older version of a file. */
 export interface RowActions {
@@ -45,7 +45,7 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
   const attributes = { "data-name": name };
   const inFolder = parentOf(name);
   const text = lastPart(name).replace(/\/$/, "");
-  const sizeText = size === undefined ? "" : formatSize(size);
+  const shownSize = size === undefined ? "" : sizeText(size);
   const age = isTile ? "" : formatAge(modified);
   const count = entry.since === undefined ? countOf(entry) : `${entry.since} since`;
   const what = !isSearch || inFolder === "" ? count : `in ${inFolder}`;
@@ -55,7 +55,7 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
   const target = at === undefined || isFolder(entry)
     ? { href: fileRoute(name) }
     : { href: url, target: "_blank", rel: "noopener" };
-  const meta = [what, links === "" && sizeText, links === "" && age, access, state].filter(Boolean).join(" · ");
+  const meta = [what, links === "" && shownSize, links === "" && age, access, state].filter(Boolean).join(" · ");
   const link = element(
     "a",
     { ...target, title: text },
@@ -79,7 +79,7 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
     "tr",
     attributes,
     ...cells,
-    element("td", { class: "size" }, sizeText),
+    element("td", { class: "size" }, shownSize),
     element("td", { class: "when", title: formatExactly(modified) }, age),
     element("td", { class: "do" }, element("span", {}, ...actions)),
   );

@@ -1,9 +1,8 @@
 /** The selection: files and folders that are selected in the list, for actions on several of them. */
-import { countText } from "../../runtime/counts.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
 import { element, find, setAttributes, setText } from "../shared/element.ts";
 import type { Entry } from "./folder.ts";
 import { lastPart } from "./names.ts";
-import { formatSize } from "../../status/units.ts";
 
 /** Keeps the selected entries, and shows a bar with actions for them. */
 export class Selection {
@@ -147,5 +146,5 @@ function describe(entries: readonly Entry[]): string {
   const files = entries.reduce((sum, { files = 1 }) => sum + files, 0);
   const size = entries.reduce((sum, { size = 0 }) => sum + size, 0);
   if (!isKnown) return `${entries.length.toLocaleString("en")} selected`;
-  return `${countText(files, "file")}, ${formatSize(size)}`;
+  return `${countText(files, "file")}, ${sizeText(size)}`;
 }

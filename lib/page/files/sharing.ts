@@ -1,6 +1,7 @@
 /** The dialog in which a folder or a file is shared by links, and a folder is made private or public. */
 import type { Share, SharedPlace } from "../../protocol/http_replies.ts";
 import { topOf } from "../../protocol/records/name.ts";
+import { sizeText } from "../../runtime/counts.ts";
 import { home } from "../addresses.ts";
 import { call, takeLinkNews } from "../command.ts";
 import { icon } from "../controls/icon.ts";
@@ -13,7 +14,7 @@ import { readStored, store } from "../shared/stored.ts";
 import { codeOf, reachWarning } from "../login/phone.ts";
 import { ask, choose } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
-import { formatMoment, formatSize } from "../../status/units.ts";
+import { formatMoment } from "../../status/units.ts";
 
 /** The facts about the shared place, with the size of a folder. */
 type Facts = Partial<SharedPlace> & { isPrivate: boolean; bytes?: number | undefined };
@@ -61,7 +62,7 @@ const extensionDays = 30;
 /** How large a link may make a folder, in bytes. The first one that leaves space is the default. */
 const sizes = [10e9, 1e9, 100e9, 1e12, 10e12].map((
   bytes,
-) => ([`${bytes}`, `until the folder has ${formatSize(bytes)}`] as const));
+) => ([`${bytes}`, `until the folder has ${sizeText(bytes)}`] as const));
 
 /**
  * Shows who can use a folder or a file, or a part of the folder, and shares it with more people.
@@ -372,7 +373,7 @@ function describeRights(share: Share, { place, hasEnded }: { place: string; hasE
     ...rights.map(({ verb, name }) =>
       `${verb} ${name === place ? "it" : name.slice(name.startsWith(place) ? place.length : 0) || "all files"}`
     ),
-    ...(bytes === undefined ? [] : [`up to ${formatSize(bytes)}`]),
+    ...(bytes === undefined ? [] : [`up to ${sizeText(bytes)}`]),
     ...(share.hidesPlaces ? [`${share.sendsOthers ? "photos " : ""}without GPS locations`] : []),
     ...(until === undefined ? [] : [`until ${formatMoment(until)}`]),
   ].join(", ");

@@ -1,12 +1,13 @@
 /** The versions of a file: reads and lists them. */
 import type { Version } from "../../protocol/http_replies.ts";
+import { sizeText } from "../../runtime/counts.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { authorOf } from "./authors.ts";
 import { element } from "../shared/element.ts";
 import { encodeName } from "../files/names.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
-import { daysBetween, formatMoment, formatSize } from "../../status/units.ts";
+import { daysBetween, formatMoment } from "../../status/units.ts";
 
 /** How many versions are shown. */
 const shownMax = 20;
@@ -42,7 +43,7 @@ export function versionList(
     const moment = momentOf(version);
     const details = [
       authorOf(version, ring),
-      movedTo ? `moved to ${movedTo}` : deleted ? "deleted" : formatSize(size),
+      movedTo ? `moved to ${movedTo}` : deleted ? "deleted" : sizeText(size),
       name && `as ${name}`,
       movedFrom && `moved from ${movedFrom}`,
     ];

@@ -1,6 +1,6 @@
 /** The details beside a photo in the viewer: when it was taken, and its files. */
+import { sizeText } from "../../runtime/counts.ts";
 import { element } from "../shared/element.ts";
-import { formatSize } from "../../status/units.ts";
 import { downloadAttributes } from "../addresses.ts";
 import { icon } from "../controls/icon.ts";
 import { describeKind } from "../../albums/file_kind.ts";
@@ -21,7 +21,7 @@ export function describePhoto(photo: ViewedPhoto): HTMLElement[] {
     };
     return item(
       name,
-      `${describeKind(file)}, ${formatSize(file.size ?? 0)}`,
+      `${describeKind(file)}, ${sizeText(file.size ?? 0)}`,
       element("a", download, icon("down")),
     );
   });

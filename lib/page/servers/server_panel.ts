@@ -1,5 +1,5 @@
 /** The panel of a server: its numbers, and the buttons to remove it from the ring. */
-import { countText } from "../../runtime/counts.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { send } from "../command.ts";
 import { copyLine } from "../controls/copy_line.ts";
@@ -11,7 +11,7 @@ import { onPress } from "../controls/presses.ts";
 import { ask } from "../controls/question.ts";
 import { showDisk } from "./servers_view.ts";
 import { formatMs, serverName, startCommand } from "../../status/state.ts";
-import { capitalize, formatDuration, formatSize } from "../../status/units.ts";
+import { capitalize, formatDuration } from "../../status/units.ts";
 import { localAddressOf } from "./local_address.ts";
 
 /** A clock counts as wrong if it differs by at least this time, in milliseconds. */
@@ -118,9 +118,9 @@ function factsOf(server: ServerFacts): [string, string][] {
     ...known("Reached", server.way, (way) => way),
     ...known("State", server.holding, (holding) => holding),
     ...known("Files", files, (files) => files.toLocaleString("en")),
-    ...known("Size of files", storedBytes, formatSize),
-    ...known("Older versions", pastBytes?.versions, formatSize),
-    ...known("Log", pastBytes?.log, formatSize),
+    ...known("Size of files", storedBytes, sizeText),
+    ...known("Older versions", pastBytes?.versions, sizeText),
+    ...known("Log", pastBytes?.log, sizeText),
     ...known("Answers in", answerMs, formatMs),
     ...known("Release", version, (version) => version),
     ...known("Clock", aheadMs, () => clock),

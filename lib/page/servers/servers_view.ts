@@ -1,4 +1,5 @@
 /** Shows the servers as a circle, and as a list that begins with those that have problems. */
+import { sizeText } from "../../runtime/counts.ts";
 import { oldServers } from "../../status/releases.ts";
 import { Circle, keyOf } from "./circle.ts";
 import { element, find, setAttributes, setText } from "../shared/element.ts";
@@ -6,7 +7,6 @@ import { describeServer, type ListedFacts as ServerFacts } from "./facts.ts";
 import { showInvitation } from "./invitation.ts";
 import { serverRoute } from "../route.ts";
 import { formatMs } from "../../status/state.ts";
-import { formatSize } from "../../status/units.ts";
 
 /** The order of the list, by state. */
 const order = ["dead", "full", "slow", "joining", "alive", "left"];
@@ -89,7 +89,7 @@ export function showDisk(
   root.hidden = !isKnown;
   if (!isKnown || text === undefined || !(bar instanceof HTMLElement)) return;
   const share = storedBytes / Math.max(1, storedBytes + bytesLeft);
-  setText(text, `${formatSize(bytesLeft)} free`);
+  setText(text, `${sizeText(bytesLeft)} free`);
   root.classList.toggle("tight", share > tightShare);
   bar.style.setProperty("--full", `${Math.round(share * 100)}%`);
 }

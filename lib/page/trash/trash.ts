@@ -1,11 +1,10 @@
 /** "Deleted files": a dialog with the deleted files of a folder, which restores or purges them. */
 import type { Replies } from "../../protocol/http_replies.ts";
 import { isWithin } from "../../protocol/records/name.ts";
-import { countText } from "../../runtime/counts.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
 import { isShot } from "../../albums/file_kind.ts";
 import { groupByShot } from "../../albums/shot_files.ts";
 import { describeGains } from "../../protocol/gain_sentences.ts";
-import { formatSize } from "../../status/units.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { type Answer, beginCommand, call, changeBack, type Done } from "../command.ts";
 import { icon } from "../controls/icon.ts";
@@ -91,7 +90,7 @@ class TrashDialog {
     const bytes = this.#files.reduce((sum, { size }) => sum + size, 0);
     const totals = this.#files.length === 0
       ? ""
-      : `${countText(this.#files.length, "deleted file")}, ${formatSize(bytes)}`;
+      : `${countText(this.#files.length, "deleted file")}, ${sizeText(bytes)}`;
     const hint = this.#earlier ? `. Those from before its rename are in All files, under ${this.#earlier}` : "";
     this.#state.textContent = `${
       [sentence, totals].filter(Boolean).join(". ") || `There are no deleted files here${hint}`

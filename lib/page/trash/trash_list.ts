@@ -1,7 +1,7 @@
 /** The list in "Deleted files": by folder and day, the newest first. */
-import { countText } from "../../runtime/counts.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
 import { groupBy } from "../../runtime/group_by.ts";
-import { daysBetween, formatSize } from "../../status/units.ts";
+import { daysBetween } from "../../status/units.ts";
 import { fileIcon } from "../controls/icon.ts";
 import { lastPart, parentOf } from "../files/names.ts";
 import { authorOf } from "../history/authors.ts";
@@ -53,7 +53,7 @@ export class TrashList {
     const title = element("h3", {}, name.slice(this.#options.folder.length));
     const button = this.#restoreButton(name, { label: "Restore folder", files });
     const bytes = files.reduce((sum, { size }) => sum + size, 0);
-    const facts = [dayOf(files[0]?.deleted ?? ""), countText(files.length, "file"), formatSize(bytes)];
+    const facts = [dayOf(files[0]?.deleted ?? ""), countText(files.length, "file"), sizeText(bytes)];
     const details = element("details", {}, element("summary", { class: "soft" }, facts.join(" · ")));
     const render = (file: Deleted) => this.#row(file, file.name.slice(name.length));
     const fill = () => details.append(...this.#listOf(files, { key: name, noun: "file", render }));
@@ -83,7 +83,7 @@ export class TrashList {
       this.#thumbnails.show(image, { ...file, url: versionUrl(name, { written }), modified: Date.parse(written) });
     }
     const facts = [
-      formatSize(size),
+      sizeText(size),
       authorOf(file, this.#options.ring),
       `stays until ${dayFormat.format(new Date(until))}`,
       onlyByName && "affects other files, so restore it by itself",

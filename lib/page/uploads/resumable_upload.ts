@@ -5,11 +5,11 @@
  * has the file. So the page stores nothing, and sends that request again after a break, a reload, or at another server.
  * A large file begins with a sample in place of the hash, which the page computes meanwhile.
  */
+import { sizeText } from "../../runtime/counts.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { reasonIn } from "../command.ts";
 import type { NamedFile } from "./dropped.ts";
 import { digestOf, sampleOf, takesLong, toBase64 } from "./file_hash.ts";
-import { formatSize } from "../../status/units.ts";
 import { dateField, mayRetry, sendRequest } from "./upload_request.ts";
 
 /** The most and the fewest bytes in one request. A proxy may refuse large requests, or pass on only complete ones. */
@@ -224,5 +224,5 @@ class ResumableUpload {
 function reasonOf(answer: XMLHttpRequest): string {
   const reason = reasonIn(answer.status, answer.responseText);
   const bytesMax = answer.status === 413 ? answer.getResponseHeader("Tus-Max-Size") : null;
-  return bytesMax === null ? reason : reason.replace(`${bytesMax} bytes`, formatSize(+bytesMax));
+  return bytesMax === null ? reason : reason.replace(`${bytesMax} bytes`, sizeText(+bytesMax));
 }

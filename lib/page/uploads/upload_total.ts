@@ -1,6 +1,6 @@
 /** The total of all uploads: their progress, and the remaining time. */
-import { countText } from "../../runtime/counts.ts";
-import { formatDuration, formatSize } from "../../status/units.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
+import { formatDuration } from "../../status/units.ts";
 
 /** The fixed time that each file takes, expressed as the number of bytes that could be sent meanwhile. */
 const fileCostBytes = 50_000;
@@ -72,7 +72,7 @@ export class UploadTotal {
     if (!this.isSeveral) return this.left === 0 ? "" : "1 file to go";
     if (this.left === 0) return this.outcome;
     const done = (this.#files - this.left).toLocaleString("en");
-    const bytes = `${formatSize(this.#sentBytes)} of ${formatSize(this.#bytes)}`;
+    const bytes = `${sizeText(this.#sentBytes)} of ${sizeText(this.#bytes)}`;
     return `${done} of ${countText(this.#files, "file")}, ${bytes}${this.#timeLeft(now)}${this.#failures}`;
   }
 

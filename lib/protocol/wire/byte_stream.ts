@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { Duplex } from "node:stream";
+import { writeAll } from "../../runtime/write_all.ts";
 
 /** A stream of bytes in both directions, such as a `Deno.Conn`. */
 export interface ByteStream {
@@ -218,7 +219,7 @@ export class ByteDuplex extends Duplex {
   }
 
   override _write(chunk: Buffer, _encoding: string, done: (error?: Error | null) => void): void {
-    this.#write(chunk).then(() => {
+    writeAll(this.#stream, chunk).then(() => {
       done();
       // More writes are queued.
       if (this.writableLength > 0) return;
@@ -264,11 +265,6 @@ export class ByteDuplex extends Duplex {
     }
     clearTimeout(timer);
     this.#close();
-  }
-
-  async #write(bytes: Uint8Array): Promise<void> {
-    let written = 0;
-    while (written < bytes.length) written += await this.#stream.write(bytes.subarray(written));
   }
 
   /** Closes the stream below, which may already be closed. */

@@ -12,6 +12,7 @@
  */
 import { randomBytes } from "node:crypto";
 import type { Address } from "../../ring/address.ts";
+import { writeAll } from "../../runtime/write_all.ts";
 import { objectOf, oneOf, readAddress, readBoolean, readError, readLabel, readStatus, textThat } from "../field.ts";
 import type { ByteStream } from "./byte_stream.ts";
 import { ConnectionError, type FrameConnection } from "./connection.ts";
@@ -66,13 +67,6 @@ export async function connectWithTicket(
   } catch (error) {
     conn.close();
     throw error;
-  }
-}
-
-/** Writes all bytes to a stream. */
-export async function writeAll(stream: ByteStream, bytes: Uint8Array): Promise<void> {
-  for (let written = 0; written < bytes.length;) {
-    written += await stream.write(bytes.subarray(written));
   }
 }
 

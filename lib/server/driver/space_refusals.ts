@@ -3,7 +3,7 @@
  * left", which older clients look for.
  */
 import type { Refusal } from "../../files/backend.ts";
-import { formatSize } from "../../status/units.ts";
+import { sizeText } from "../../runtime/counts.ts";
 import { FileTooLargeError, type Lack, type NewBody, StoreFullError } from "../../storage/store.ts";
 import { isTooManyOpenFiles } from "../../storage/system/disk_error.ts";
 import type { Driver } from "./driver.ts";
@@ -36,7 +36,7 @@ export function describeProtection(driver: StoreReader): string | undefined {
 
 function describeFullDisk(driver: StoreReader): string {
   const bytes = driver.read((store) => store.deletedBytes);
-  const deleted = `. Deleted files take ${formatSize(bytes)}, but are evicted only for an upload of known size that ` +
+  const deleted = `. Deleted files take ${sizeText(bytes)}, but are evicted only for an upload of known size that ` +
     "then fits";
   return `There is no room left on this server's disk: free some disk space${bytes > 0 ? deleted : ""}`;
 }

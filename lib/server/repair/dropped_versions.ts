@@ -3,8 +3,8 @@
  * A server at its limit drops some again and again, so the lines are summed up.
  */
 import type { DroppedEarly } from "../../protocol/requests.ts";
+import { sizeText } from "../../runtime/counts.ts";
 import { logger } from "../../runtime/log.ts";
-import { formatSize } from "../../status/units.ts";
 import type { Store } from "../../storage/store.ts";
 import type { Job } from "../jobs.ts";
 
@@ -41,7 +41,7 @@ export class DroppedLog implements Job {
     if (versions === 0) return;
     this.#logged = count;
     log.warn(
-      `Evicted ${versionsText(versions)} of files early (${formatSize(bytes)}) to free disk space. To keep them, ` +
+      `Evicted ${versionsText(versions)} of files early (${sizeText(bytes)}) to free disk space. To keep them, ` +
         "give this server a larger disk or a higher --max-bytes",
     );
   }

@@ -3,7 +3,8 @@
  *
  * Connections are kept for later requests. `fetch` is not used: it resolves `..` in keys, decompresses objects that are
  * stored with `Content-Encoding: gzip`, and does not tell whether an upload still moves. Nor is `node:https`: on it this
- * client needed 2.5 times the CPU time, and a stalled reader of a 400 MiB object added 479 MiB of memory, instead of none.
+ * client needed 2.5 times the CPU time, and a stalled reader of a 400 MiB object added 479 MiB of memory. Here it adds
+ * none.
  */
 import { Buffer } from "node:buffer";
 import { connectTcp } from "../../protocol/wire/opening.ts";

@@ -12,6 +12,7 @@ import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
 import { gapsOf, type ReadRange, readRanges } from "../../protocol/pieces.ts";
 import type { Copy } from "../../protocol/requests.ts";
+import { writeAll } from "../../runtime/write_all.ts";
 import { isUnreadable } from "../system/disk_error.ts";
 import { BodyDamagedError } from "../store.ts";
 
@@ -43,9 +44,7 @@ export async function writeDelta(
   { read, ...table }: Omit<Table, "gaps"> & { readonly read: ReadRange },
 ): Promise<void> {
   using file = await Deno.open(path, { createNew: true, write: true });
-  const write = async (bytes: Uint8Array) => {
-    for (let at = 0; at < bytes.length;) at += await file.write(bytes.subarray(at));
-  };
+  const write = (bytes: Uint8Array) => writeAll(file, bytes);
   const gaps = createHash("sha256");
   for await (const chunk of readRanges(gapsOf({ ...table, offset: 0 }), read)) {
     gaps.update(chunk);

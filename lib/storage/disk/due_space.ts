@@ -20,6 +20,7 @@ import type { SavedDue } from "../../ring/repair/due_records.ts";
 import { type DueEntry, mergeDue } from "../../ring/repair/due_set.ts";
 import { isPermission } from "../../ring/repair/urgency.ts";
 import type { SavedRing } from "../../ring/step.ts";
+import { writeAllSync } from "../../runtime/write_all.ts";
 import type { DueStore } from "../store.ts";
 import { ifFound, syncDirectory } from "../system/data_directory.ts";
 import { attempt, ifSpace } from "../system/disk_error.ts";
@@ -185,7 +186,7 @@ export class DueSpace implements DueStore {
     return ifSpace("save the due records", () => {
       using file = Deno.openSync(`${this.#directory}/${name}`, { write: true, create: true, mode: fileMode });
       file.seekSync(at, Deno.SeekMode.Start);
-      for (let done = 0; done < bytes.length;) done += file.writeSync(bytes.subarray(done));
+      writeAllSync(file, bytes);
       if (isDurable) file.syncDataSync();
       return true;
     }) ?? false;

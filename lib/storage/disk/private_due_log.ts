@@ -11,6 +11,7 @@ import { listOf, objectOf, readCount } from "../../protocol/field.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type DueEntry, mergeDue } from "../../ring/repair/due_set.ts";
 import type { SavedPrivateDue } from "../../ring/repair/private_due.ts";
+import { writeAllSync } from "../../runtime/write_all.ts";
 import type { DueLog } from "../store.ts";
 import { ifFound, syncDirectory } from "../system/data_directory.ts";
 import { attempt, ifSpace } from "../system/disk_error.ts";
@@ -115,7 +116,7 @@ function writeFrames(path: string, { due, at }: { readonly due: SavedPrivateDue;
     // A crash may leave only the first frames.
     const named = from + frameEntriesMax >= entries.length ? due.named : [];
     const bytes = encodeFrame({ entries: entries.slice(from, from + frameEntriesMax), holders, named, incarnation });
-    for (let done = 0; done < bytes.length;) done += file.writeSync(bytes.subarray(done));
+    writeAllSync(file, bytes);
     end += bytes.length;
   }
   file.syncDataSync();

@@ -10,11 +10,11 @@ import { dirname, join } from "node:path";
 import { RingError } from "../../client/ring_error.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quotePath } from "../../protocol/records/name.ts";
+import { writeAll, writeAllSync } from "../../runtime/write_all.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { assertSyncUnsupported } from "../../runtime/system/files.ts";
 import { interruptedExitCode, LocalError, localFailure } from "../local_error.ts";
 import { partModeFor, usualMode } from "./owner_only.ts";
-import { writeAll } from "./read_file.ts";
 import { exists, findTarget, removeIfExists } from "./write_file.ts";
 
 /** Whether a file in a folder is a part, by its name. */
@@ -68,7 +68,7 @@ export function writeSmallPart(
 ): void {
   if (mode === usualMode) return Deno.writeFileSync(path, bytes, { createNew: true });
   using file = Deno.openSync(path, { write: true, createNew: true, mode });
-  for (let written = 0; written < bytes.length;) written += file.writeSync(bytes.subarray(written));
+  writeAllSync(file, bytes);
 }
 
 function areInOneFolder(one: string, other: string): boolean {

@@ -7,6 +7,7 @@ import type { ReadRange } from "../../protocol/pieces.ts";
 import type { ByteRange } from "../../protocol/requests.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
 import { decodeText } from "../../runtime/text.ts";
+import { writeAll } from "../../runtime/write_all.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import { type OpenedFile, SteadyFile } from "./steady_file.ts";
 
@@ -109,13 +110,6 @@ export async function openStdin(): Promise<UploadSource> {
   } catch (error) {
     file.close();
     throw error;
-  }
-}
-
-/** Writes all bytes: a single `write()` may write only some. */
-export async function writeAll(file: { write(bytes: Uint8Array): Promise<number> }, bytes: Uint8Array): Promise<void> {
-  for (let written = 0; written < bytes.length;) {
-    written += await file.write(bytes.subarray(written));
   }
 }
 

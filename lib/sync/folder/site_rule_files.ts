@@ -6,9 +6,9 @@ import { installsWorker, isWorkerName } from "../../files/site/service_workers.t
 import { headersProblem, headersTooLarge, SiteHeaders } from "../../files/site/site_headers.ts";
 import { headersName, isHeadersFile, quotePath } from "../../protocol/records/name.ts";
 import type { Readers } from "../../protocol/requests.ts";
+import { sizeText } from "../../runtime/counts.ts";
 import { decodeText } from "../../runtime/text.ts";
 import { LocalError } from "../local_error.ts";
-import { sizeText } from "../words.ts";
 import type { LocalFile } from "./local_files.ts";
 
 /** The largest page or script that is searched for a service worker, in bytes. */

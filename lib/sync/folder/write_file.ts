@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
 import { quotePath } from "../../protocol/records/name.ts";
+import { writeAllSync } from "../../runtime/write_all.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { pathOn, systemRules } from "./disk_paths.ts";
 
@@ -94,7 +95,7 @@ export function writePrivateFile(path: string, text: string): void {
     // Not `using`: the library contains this function, and Node 20 could not parse it.
     try {
       const bytes = new TextEncoder().encode(text);
-      for (let written = 0; written < bytes.length;) written += file.writeSync(bytes.subarray(written));
+      writeAllSync(file, bytes);
       file.syncSync();
     } finally {
       file.close();

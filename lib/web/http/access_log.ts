@@ -9,6 +9,7 @@
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { logger } from "../../runtime/log.ts";
+import { writeAll } from "../../runtime/write_all.ts";
 import { withoutQuery } from "./url_secrets.ts";
 
 /** The values of `--access-log-format`. */
@@ -134,9 +135,7 @@ export class AccessLog implements AsyncDisposable {
 
   async #write(file: LogFile, bytes: Uint8Array): Promise<void> {
     try {
-      for (let written = 0; written < bytes.length;) {
-        written += await file.write(bytes.subarray(written));
-      }
+      await writeAll(file, bytes);
     } catch (error) {
       if (performance.now() - this.#warnedAt >= warningMs) {
         this.#warnedAt = performance.now();

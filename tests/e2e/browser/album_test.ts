@@ -26,7 +26,7 @@ Deno.test({
     await watched.waitForText("#uploads-note", "No connection");
     Object.assign(line, { isBroken: false, bytesPerSecond: Infinity });
     await watched.waitForText("#toast-text", "4 files added, 1 failed. 3 got a number");
-    await watched.waitForText("#uploads-list .failed", "larger than 4.0 MB");
+    await watched.waitForText("#uploads-list .failed", "larger than 4 MB");
     assert(line.sentBytes < 4_000_000, `${line.sentBytes} bytes`);
     assertEquals((await album.filesIn("trip/film"))[0]?.sha256, hash("sha256", film, "hex"));
     assertEquals(await ask("GET trip/image.txt"), "the owner's");

@@ -20,7 +20,7 @@ Deno.test({
         }
         await page.setInputFiles("#choose-folder-input", folder);
         await watched.waitForText("#uploads-summary", "0 of 5 files, ");
-        assertMatch(await page.textContent("#uploads-summary") ?? "", / of 5\.0 kB/);
+        assertMatch(await page.textContent("#uploads-summary") ?? "", / of 5 kB/);
         const bar = page.getByLabel("Progress of all uploads");
         assert(await bar.isVisible());
         await watched.assertAccessible();
@@ -75,11 +75,11 @@ Deno.test("UploadTotal describes all uploads: files, bytes, the time left and fa
   total.add([1_000_000, 1_000_000, 1_000_000, 1_000_000], 0);
   total.handleProgress(1_000_000);
   total.handleEnd("stored");
-  assertEquals(total.describe(1000), "1 of 4 files, 1.0 MB of 4.0 MB");
-  assertEquals(total.describe(30_000), "1 of 4 files, 1.0 MB of 4.0 MB, 2 min left");
+  assertEquals(total.describe(1000), "1 of 4 files, 1 MB of 4 MB");
+  assertEquals(total.describe(30_000), "1 of 4 files, 1 MB of 4 MB, 2 min left");
   total.handleProgress(1_000_000);
   total.handleEnd("failed");
-  assertEquals(total.describe(30_000), "2 of 4 files, 2.0 MB of 4.0 MB, 30 s left, 1 failed");
+  assertEquals(total.describe(30_000), "2 of 4 files, 2 MB of 4 MB, 30 s left, 1 failed");
   for (let file = 0; file < 2; file++) {
     total.handleProgress(1_000_000);
     total.handleEnd("stored");

@@ -7,6 +7,7 @@ import { FrameConnection } from "../../../lib/protocol/wire/connection.ts";
 import { Credentials } from "../../../lib/protocol/wire/credentials.ts";
 import { HandshakeError } from "../../../lib/protocol/wire/handshake.ts";
 import { type Accepted, acceptTls, type Connected, secure } from "../../../lib/protocol/wire/tls_stream.ts";
+import { writeAll } from "../../../lib/runtime/write_all.ts";
 import { Authority, needsOpenssl, unchecked } from "../../support/certificate_authority.ts";
 import { eventually } from "../../support/eventually.ts";
 
@@ -61,10 +62,6 @@ async function openPair(
   if (accepted.status === "rejected") throw accepted.reason;
   if (opened.status === "rejected") throw opened.reason;
   return [accepted.value, opened.value];
-}
-
-async function writeAll(stream: ByteStream, bytes: Uint8Array): Promise<void> {
-  for (let sent = 0; sent < bytes.length;) sent += await stream.write(bytes.subarray(sent));
 }
 
 async function readAll(stream: ByteStream): Promise<Uint8Array> {

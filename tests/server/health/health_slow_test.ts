@@ -260,7 +260,7 @@ testWithServers("the status shows the room of each server, and warns before one 
   assertMatch((await servers.until("room"))[0]?.title ?? "", /^b \S+ is almost full/);
   assertMatch(
     (await owner.run("status")).output,
-    /^room +1\.0 MB of disk space free on a .*\nroom +5\.0 kB of disk space free on b /m,
+    /^room +1 MB of disk space free on a .*\nroom +5 kB of disk space free on b /m,
   );
   await owner.run("delete wedding.jpg");
   await servers.until();

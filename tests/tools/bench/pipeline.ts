@@ -2,6 +2,7 @@
  * Writes in batches over several connections. Each connection sends a batch at once, waits until all its writes are
  * acknowledged, and sends the next one.
  */
+import { writeAll } from "../../../lib/runtime/write_all.ts";
 
 /** The maximum size of one read, in bytes. */
 const readBytesMax = 64 * 1024;
@@ -46,10 +47,6 @@ export async function exchange(
   isEnough: (chunk: Uint8Array) => boolean,
 ): Promise<void> {
   await Promise.all([writeAll(conn, bytes), readUntil(conn, isEnough)]);
-}
-
-async function writeAll(conn: Deno.Conn, bytes: Uint8Array): Promise<void> {
-  for (let offset = 0; offset < bytes.length;) offset += await conn.write(bytes.subarray(offset));
 }
 
 async function readUntil(conn: Deno.Conn, isEnough: (chunk: Uint8Array) => boolean): Promise<void> {

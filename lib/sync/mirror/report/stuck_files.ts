@@ -4,10 +4,10 @@
  */
 import { nameError, parentOf } from "../../../protocol/records/name.ts";
 import { databaseOf } from "../../../protocol/records/sqlite_files.ts";
-import { countText } from "../../../runtime/counts.ts";
+import { countText, sizeText } from "../../../runtime/counts.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { exclusionSentence, ignoreFileName } from "../../folder/excluded_files.ts";
-import { namesText, sizeText } from "../../words.ts";
+import { namesText } from "../../words.ts";
 import { isSqlite } from "../databases/database_logs.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { internalFolder, obstacles } from "../notice/local_tree.ts";

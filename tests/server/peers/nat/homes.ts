@@ -1,9 +1,9 @@
 /** A ring with hidden servers on loopback, in this process. A proxy in front of the first server plays the internet. */
 import { Buffer } from "node:buffer";
 import { RingClient } from "../../../../lib/client/client.ts";
-import { writeAll } from "../../../../lib/protocol/wire/line_messages.ts";
 import { Secret } from "../../../../lib/protocol/wire/secret.ts";
 import { type Address, parseAddress } from "../../../../lib/ring/address.ts";
+import { writeAll } from "../../../../lib/runtime/write_all.ts";
 import type { RunningServer, ServerOptions } from "../../../../lib/server/options.ts";
 import { startServer } from "../../../../lib/server/server.ts";
 import { eventually } from "../../../support/eventually.ts";
