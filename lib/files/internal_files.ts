@@ -5,10 +5,11 @@ import { internalNames } from "../protocol/internal_files/names.ts";
 import { pageRecordsMax } from "../ring/file_record.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { BodyReader } from "../storage/store.ts";
-import { type ClientFile, findFile } from "./client_file.ts";
+import type { ClientFile } from "./client_file.ts";
 import { notWritten, writeIfUnchanged } from "./conditional_write.ts";
 import { receiveFile, sourceOf } from "./file_request.ts";
 import type { Files } from "./backend.ts";
+import { findFile } from "./find_file.ts";
 import { ResourceError } from "./problem.ts";
 import { walk } from "./walk.ts";
 

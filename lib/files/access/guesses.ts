@@ -7,7 +7,7 @@ import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { Files, NameOptions } from "../backend.ts";
 import type { Refused } from "../change.ts";
-import { findRecord } from "../client_file.ts";
+import { findRecord } from "../find_file.ts";
 import { findProtection } from "./listed_readers.ts";
 import { rulesAfter } from "./readers.ts";
 import type { SiteRules } from "./site_rules.ts";

@@ -5,7 +5,7 @@ import { originOf } from "../../protocol/records/origin.ts";
 import type { PlanAnswer, PlannedStep } from "../../protocol/requests.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
-import { findRecord } from "../client_file.ts";
+import { findRecord } from "../find_file.ts";
 import type { HistorySource } from "./history.ts";
 import { haveSameContent } from "./past_steps.ts";
 import type { PlanPage } from "./plan_page.ts";
