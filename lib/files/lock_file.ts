@@ -36,10 +36,7 @@ export function ownerText({ owner, info }: Lock): string {
 
 const entities: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">" };
 
-/**
- * Reads the XML that WebDAV has stored, and the numeric character references (`&#38;`) that earlier releases have
- * stored.
- */
+/** Reads the XML that WebDAV has stored, which may also have numeric character references (`&#38;`). */
 function unescapeXml(text: string): string {
   return text.replace(
     /&(?:#(\d+)|(amp|lt|gt));/g,

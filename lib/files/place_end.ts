@@ -9,7 +9,7 @@
  * | one file, or a folder in it      | 0, or more       | never: it stays, as on the page |
  * | files, without saying more       | absent           | if it has no file left          |
  *
- * The last row is for S3, syncs, mirrors and older releases, where a folder is only the beginning of names.
+ * The last row is for S3, syncs and mirrors, where a folder is only the beginning of names.
  */
 import { markerNameOf } from "../protocol/internal_files/marker.ts";
 import { factOf } from "../protocol/records/facts.ts";

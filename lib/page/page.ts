@@ -90,7 +90,7 @@ const files: FileList = new FileList(selection, {
 const ring = new Ring({
   onMembers: handleMembers,
   onNumbers: (id, numbers, previous) => {
-    if (id === ring.ownId && numbers.clock !== undefined) noteClock(numbers.clock);
+    if (id === ring.ownId) noteClock(numbers.clock);
     serverParts?.numbers.handle(numbers, previous);
     // Shows the number of files as soon as a server reports it.
     if (previous === undefined) showRing();

@@ -202,10 +202,10 @@ export class RecordTotals {
   /** Counts a change of a record, or of a version under its own name ({@linkcode versionNameOf}). */
   add({ name, previous, record, sortKey }: RecordChange): void {
     const fileName = fileNameOf(name);
-    // Staged files are not counted. Older releases of the server store them under their plain names.
+    // Staged files are not counted. A stored one may have its plain name.
     if (isStaged(fileName ?? name)) return;
     if (fileName !== undefined) {
-      // Older releases have counted less for versions with long names.
+      // A stored total may count less for versions with long names.
       const growth = bytesOfVersion(record) - bytesOfVersion(previous);
       this.versionBytes = Math.max(0, this.versionBytes + growth);
       return;
@@ -247,7 +247,7 @@ export class RecordTotals {
   }
 }
 
-/** Leaves out `modified` and `more`: older servers drop these fields, so their digests would always differ. */
+/** Leaves out `modified` and `more`: stored digests lack them, and all servers have to compute the same ones. */
 function hashRecord({ name, stamp, sha256 }: FileRecord): bigint {
   return BigInt(`0x${hash("sha256", `${name}\0${stamp}\0${sha256}`, "hex")}`);
 }

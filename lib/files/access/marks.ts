@@ -160,7 +160,7 @@ function isRequest({ line }: Write): boolean {
     aclOf(line) !== undefined && factOf(line, "aclFrom") === undefined && factOf(line, "was") === undefined;
 }
 
-/** Whether the folder of a marker stays private. Release 0.1.0 has put public files into deleted private folders. */
+/** Whether the folder of a marker stays private. A deleted one may hold public files, unless its marker closes it. */
 async function staysPrivate(backend: Files, marker: FileRecord | undefined): Promise<boolean> {
   if (marker === undefined || aclOf(marker) !== "private") return false;
   return isClosing(marker) || await isEmpty(backend, placeOf(marker.name) ?? "");
@@ -241,7 +241,7 @@ async function privateReadersOf(
   return isInPrivate || endedInPrivate(backend, { name, stamp }) ? nobody : undefined;
 }
 
-/** Whether a version was in a private folder that an earlier release has opened without a request. */
+/** Whether a version was in a private folder that was deleted with a marker that does not close it. */
 function endedInPrivate(backend: Files, { name, stamp }: { name: string; stamp: Stamp }): boolean {
   const end = findEnd(backend, { name, stamp });
   if (end === undefined) return false;

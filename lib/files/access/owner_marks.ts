@@ -2,7 +2,7 @@
  * Passes on the mark of a file that only its owner may read on a disk (`lib/sync/folder/owner_only.ts`).
  *
  * A client that has read the mode of the file states the mark as `true` or `false`. All other writes keep the mark of
- * the file that they replace or copy. So it outlasts an edit on a phone, on Windows, or with an older release.
+ * the file that they replace or copy. So it outlasts an edit on a phone, or on Windows.
  */
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";

@@ -1,5 +1,5 @@
 /**
- * The intent of a write. Clients of all releases send the same lines for different purposes, so this file decodes the
+ * The intent of a write. Clients send the same lines for different purposes, so this file decodes the
  * purpose once. The rules about readers depend only on the result.
  */
 import { subjectOf } from "../../protocol/internal_files/names.ts";

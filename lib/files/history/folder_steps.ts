@@ -63,7 +63,7 @@ export async function undoFolderStep(
 }
 
 /**
- * Whether a write has added or deleted a marker. An older server keeps no version `before` it. The files of a folder
+ * Whether a write has added or deleted a marker. The version `before` it may be missing. The files of a folder
  * in a bucket have no versions, so the folder must not come back without them.
  */
 function isUndoable(

@@ -115,7 +115,7 @@ function isSameState(then: FileRecord | undefined, now: FileRecord | undefined, 
 
 /**
  * The metadata that a client sends to restore a version. It omits the author, and adds `restores`: the server needs
- * that to look up the old permission. Clients of all releases pass it on.
+ * that to look up the old permission. Clients pass it on.
  */
 export function factsToRestore(version: FileRecord, restores: Facts["restores"]): string {
   const facts = withFacts(factsWithoutOrigin(version), { restores });

@@ -240,7 +240,7 @@ export class UndoPlanner {
       for (const marker of markers) {
         const origin = originOf(marker);
         const { type } = commandKindOf(origin);
-        // An older public mirror claims its folder in a command with the same text.
+        // A stored command with the same text may be that of a public mirror, which only claimed its folder.
         const isMarking = type === "public" || (type === "private" && setsPermission(marker));
         if (isMarking && isSameClient(origin, client)) last = newerOf(last, marker);
       }

@@ -72,7 +72,7 @@ function lastNameOf(name: string, look: Look): string {
 
 /**
  * The new facts of each line; `undefined` where they stay. The lines of moves get the fact `moved`, and all others lose
- * it: older clients copy it. `changes` are the lines as the client has sent them.
+ * it: a client may have copied it. `changes` are the lines as the client has sent them.
  */
 export async function findMovedFacts(
   lines: readonly ListedFile[],

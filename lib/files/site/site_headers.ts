@@ -21,7 +21,7 @@
  * If a line with passwords belongs to no path, nobody can know which files are protected. Servers refuse such a file
  * ({@linkcode headersProblem}). If the ring has one already, only the ring's secret gives access to its site.
  *
- * Servers also refuse passwords below a path with a final colon, such as `/members:`. But 1.2.0 has stored such files.
+ * Servers also refuse passwords below a path with a final colon, such as `/members:`. But a stored file may have them.
  * Those passwords protect the path without the colon, and everything below it. The rule's other lines have no effect.
  */
 import { BoundedMap } from "../../runtime/bounded_map.ts";

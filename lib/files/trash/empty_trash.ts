@@ -2,8 +2,7 @@
  * Empties the trash: purges deleted files, and no others.
  *
  * It writes only marks, and each names the tombstone before which it purges. So a file that appears meanwhile stays,
- * and gets versions like any other. An older server would purge up to the mark itself, so the caller checks that there
- * is none.
+ * and gets versions like any other.
  */
 import { isLongerThan } from "../../protocol/records/name.ts";
 import type { DeletedFile, EmptyAnswer, EmptyRequest, ErrorAnswer, PurgedName } from "../../protocol/requests.ts";

@@ -176,7 +176,7 @@ export function describeCommands(commands: readonly Command[], canUndo: boolean)
     if (target !== "" && !isUndone) undone.add(target);
     const count = put + deleted;
     const rest = count > Math.min(names.length, namedMax) ? " …" : "";
-    // Older releases do not record moves.
+    // A stored command may lack the fact `moved`.
     const { moved = kind.type === "move" ? Math.min(put, deleted) : 0 } = command;
     const written = Math.max(0, put - moved);
     const changed = bringsBack(command) ? 0 : Math.min(replaced, written);

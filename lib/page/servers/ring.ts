@@ -19,18 +19,18 @@ export interface Numbers {
   requests: number;
   puts: number;
   files: number;
-  /** The size of all files; like the following properties, absent if the server has an older release. */
-  storedBytes?: number;
+  /** The size of all files. */
+  storedBytes: number;
   /** The size of older versions, and of the log. */
   pastBytes?: { versions: number; log: number };
   /** Whether `files` and `storedBytes` are 0, as this user may not read all files. */
   hidesTotals?: true;
   /** How many more bytes the server can store. */
   bytesLeft?: number;
-  version?: string;
-  uptimeSeconds?: number;
+  version: string;
+  uptimeSeconds: number;
   /** Milliseconds since 1970. */
-  clock?: number;
+  clock: number;
   /** How far `clock` is ahead of the browser's clock. */
   aheadMs?: number;
   digest: string;
@@ -342,8 +342,7 @@ export class Ring {
 
   #handleNumbers(id: string, numbers: Numbers): void {
     const previous = this.#numbers.get(id);
-    const { clock } = numbers;
-    this.#numbers.set(id, clock === undefined ? numbers : { ...numbers, aheadMs: clock - Date.now() });
+    this.#numbers.set(id, { ...numbers, aheadMs: numbers.clock - Date.now() });
     this.#digests.set(id, [numbers.digest, ...this.#digests.get(id) ?? []].slice(0, digestsMax));
     this.#handlers.onNumbers(id, numbers, previous);
   }

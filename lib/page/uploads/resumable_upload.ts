@@ -106,7 +106,7 @@ class ResumableUpload {
     this.#hashed = options.digest.then((digest) => this.#signs["Repr-Digest"] = `sha-256=:${digest}:`);
     // Avoids an unhandled rejection if the upload ends before it needs the hash.
     this.#hashed.catch(() => {});
-    // Older servers read only `filename`.
+    // The server uses `pathInLink` only for a link.
     this.#names = { filename: name, ...(pathInLink !== undefined && { pathInLink }) };
     this.#file = file;
     this.#patchBytesMin = Math.max(patchBytes.min, Math.ceil(file.size / patchesMax));

@@ -45,7 +45,7 @@ const table = {
   /** The locks of files and folders (`lib/web/dav/locks.ts`). */
   locks: { prefix: "_ring/locks/", about: "path" },
 
-  /** Objects of S3 whose keys no file can have, as older servers store them (`lib/web/s3/object_name.ts`). */
+  /** Objects of S3 whose keys no file can have, from before the index (`lib/conversions/legacy_objects.ts`). */
   objects: { prefix: "_ring/keys/", about: "object" },
   /** The objects of S3 whose keys are not the names of their files (`lib/protocol/s3/object_key.ts`). */
   objectIndex: { prefix: "_ring/notices/names/", about: "object" },

@@ -1,7 +1,7 @@
 /**
  * The default site folder of a ring with a secret. It is stored with the ring's first file, folder or setting, and
- * never at the start: an empty server may be the replacement that the servers of an older ring are about to join, and
- * the setting would take their site offline. Until then, a server that is up to date only reports and enforces it.
+ * never at the start: an empty server may be the replacement that the servers of an existing ring are about to join,
+ * and the setting would take their site offline. Until then, a server that is up to date only reports and enforces it.
  */
 import type { Backend } from "../../files/backend.ts";
 import type { Refused } from "../../files/change.ts";

@@ -15,7 +15,7 @@ const lasting: readonly Incoming["type"][] = ["WATCH", "VERIFY", "ROTATE"];
 const [delayMs, lookMs] = [2000, 20];
 
 /**
- * Delays the handshake of a remote client. Clients of all releases use the first server that answers, so they
+ * Delays the handshake of a remote client. Clients use the first server that answers, so they
  * choose one that stays. A client without another server still gets this one.
  */
 export async function letOthersAnswerFirst(connection: FrameConnection): Promise<void> {

@@ -1,6 +1,6 @@
 /**
  * The answers to a write that has no space. None advises a purge: the write may be part of a restore. All say "no room
- * left", which older clients look for.
+ * left", which clients look for.
  */
 import type { Refusal } from "../../files/backend.ts";
 import { sizeText } from "../../runtime/counts.ts";

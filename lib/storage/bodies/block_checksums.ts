@@ -93,7 +93,7 @@ export class ChecksumFiles {
     ifFound(() => Deno.removeSync(this.#pathOf(sha256)));
   }
 
-  /** Removes the checksums of bodies that are gone: after a crash, or because an older release has removed them. */
+  /** Removes the checksums of bodies that are gone, as after a crash. */
   sweep(bodies: ReadonlySet<string>): void {
     const folders = namesIn(this.#directory).filter((name) => /^[0-9a-f]{2}$/.test(name));
     for (const sha256 of folders.flatMap((folder) => namesIn(`${this.#directory}/${folder}`))) {

@@ -29,7 +29,7 @@ export class ThumbnailFiles implements ThumbnailStore {
   /** The bytes of all thumbnails, as a cache. */
   #bytes: number | undefined;
 
-  /** Removes the thumbnails whose photos are gone: after a crash, or because an older release has removed them. */
+  /** Removes the thumbnails whose photos are gone, as after a crash. */
   constructor(directory: string, store: ThumbnailFilesOptions) {
     this.#directory = directory;
     this.#store = store;

@@ -84,9 +84,9 @@ export class ChangeLog {
   }
 
   /**
-   * The records and versions of entries of the log, by their cursors. Those that were dropped are missing. Older
-   * releases of the server left such entries in the log: a file that changes often can have 100,000 of them. So the
-   * rows of each name are read only once.
+   * The records and versions of entries of the log, by their cursors. Those that were dropped are missing. A stored log
+   * may still have such entries: a file that changes often can have 100,000 of them. So the rows of each name are read
+   * only once.
    */
   #findLogged(entries: readonly LogEntry[], moreWith?: string): ReadonlyMap<string, FileRecord> {
     const stamps = new Map<string, string>();

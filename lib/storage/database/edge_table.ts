@@ -1,7 +1,7 @@
 /**
  * Keeps the notes of `gap_edges.ts`, in the transactions that drop the versions.
  *
- * The table is made when it is first needed. It is no part of the format: older programs ignore it.
+ * The table is made when it is first needed. It is no part of the format.
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { EdgeNote, EdgeNotes } from "../versions/gap_edges.ts";

@@ -1,9 +1,8 @@
 /**
  * Keeps the gaps of a store (`version_gaps.ts`) over a restart, in the transactions that drop the versions.
  *
- * The table is made when it is first needed. It is no part of the format: older programs ignore it, and save only the
- * end of the latest gap (`versionsFrom`). If the table does not agree with that time, all earlier versions may be
- * missing.
+ * The table is made when it is first needed. It is no part of the format, which has only the end of the latest gap
+ * (`versionsFrom`). If the table does not agree with that time, all earlier versions may be missing.
  */
 import type { DatabaseSync } from "node:sqlite";
 import { Gaps, type MissingVersions } from "../versions/version_gaps.ts";

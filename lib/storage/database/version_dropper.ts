@@ -36,7 +36,7 @@ export class VersionDropper {
   readonly #cleaner: BodyCleaner;
   readonly #space: DiskSpace;
   readonly #sync: () => void;
-  /** Whether the entries were removed that older releases of the server have left in the log. */
+  /** Whether the log was cleared of the entries of dropped versions, which a stored log may still have. */
   #isLogClean = false;
 
   constructor(parts: VersionDropperParts) {

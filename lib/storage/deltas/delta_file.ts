@@ -29,7 +29,7 @@ export interface Table {
   /** The hash of the base. */
   readonly base: string;
   readonly copies: readonly Copy[];
-  /** The hash of the gaps. The scrub of older releases checks it. */
+  /** The hash of the gaps. It is part of the format, but not read. */
   readonly gaps: string;
 }
 

@@ -13,7 +13,7 @@ const lockName = "ring.lock";
 
 const idDigits = 32;
 
-/** The length of the process id in the lock file. It follows the id of the server; older releases do not write it. */
+/** The length of the process id in the lock file. It follows the id of the server, and may be missing. */
 const processDigits = 10;
 
 /** @throws {StoreOpenError} If a data directory is not safe on this system. */

@@ -15,7 +15,7 @@ import type { RemovalReason } from "./removals.ts";
 import type { MissingVersions } from "./version_gaps.ts";
 import { formatLogCursor } from "./version_rules.ts";
 
-/** The value of `replacedAt` if that is unknown. Older releases then trust the version for no time at all. */
+/** The value of `replacedAt` if that is unknown. */
 const unknownTime = 0;
 
 /** The note on one record. */

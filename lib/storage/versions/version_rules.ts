@@ -204,10 +204,7 @@ export function hasVersions(name: string): boolean {
   return !name.startsWith(internalFolder) || isMarker(name);
 }
 
-/**
- * Whether a write gets an entry in the log of changes. The permission of a folder gets none, so that no undo reverts
- * it, not even one of an older release after a downgrade.
- */
+/** Whether a write gets an entry in the log of changes. A folder's permission gets none, so no undo reverts it. */
 export function isLogged(record: FileRecord): boolean {
   return isMarker(record.name) ? !setsPermission(record) : hasVersions(record.name);
 }

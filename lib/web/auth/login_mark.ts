@@ -2,7 +2,7 @@
  * The login mark: a cookie that says that a browser has used the page with a login. It permits nothing.
  *
  * The cookie of a session disappears when it expires. Without the mark, an owner who has once opened a link would then
- * look like its guest. The page sets the mark, so that logins of older releases get it, too.
+ * look like its guest. The page sets the mark, so that existing logins get it, too.
  */
 import type { WebRequest } from "../http/request.ts";
 

@@ -16,9 +16,9 @@
  *
  * The page itself opens no link by its cookie in a browser that has had a login (`login_mark.ts`).
  *
- * Links are not stored as logins: hundreds of people may open one, and each can open it again. Sessions of older
- * releases are treated like those of links. So are those that begin while the ring cannot store files: the owner has to
- * be able to log in to a full ring, to delete something. These last only for an hour.
+ * Links are not stored as logins: hundreds of people may open one, and each can open it again. Sessions without a
+ * stored login are treated like those of links. Such a session also begins while the ring cannot store files: the owner
+ * has to be able to log in to a full ring, to delete something. It then lasts only for an hour.
  */
 import { listOrEmpty } from "../../files/walk.ts";
 import { isActive } from "../../protocol/internal_files/computer.ts";

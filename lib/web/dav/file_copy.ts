@@ -28,7 +28,7 @@ export async function copyFile(
 ): Promise<boolean> {
   const { from, to, isMove } = copying;
   let source: ClientFile | undefined = file;
-  /** The copy of an earlier try. In a bucket, or with an older server, it is made before the source is deleted. */
+  /** The copy of an earlier try. In a bucket it is made before the source is deleted. */
   let copy: Stamp | undefined;
   for (let tries = 1; source !== undefined; tries++) {
     const files = await listChanges(resources, { ...copying, source, copy });

@@ -29,7 +29,7 @@ export function guestTypeOf(file: { readonly name: string; readonly contentType:
   if (isCodeType(contentType)) return plainTextType;
   // A feed or a sitemap can load an XSLT style, whose scripts then run. Its type is that of any XML.
   if (/\.xslt?$/i.test(name)) return plainTextType;
-  // An added page is stored as plain text, for the sake of older servers (`lib/files/uploads/additions.ts`).
+  // An added page is stored as plain text (`lib/files/uploads/additions.ts`).
   const isAddedPage = contentType === plainTextType && isPageType(contentTypeOf(name));
   return isAddedPage ? contentTypeOf(name) : contentType;
 }
