@@ -11,6 +11,10 @@
  *
  * The result has only the known fields. So unknown ones, such as `__proto__`, are dropped, and later releases can add
  * fields.
+ *
+ * Behind the same functions, `valibot` saved 39 lines. But it took 1.4 times as long for a PUT and 1.5 times for a page
+ * of records, added 2 MiB to a server, and its errors lost their place in the message inside readers such as
+ * {@linkcode readRecord}.
  */
 import { type Address, parseAddress } from "../ring/address.ts";
 import {

@@ -11,6 +11,7 @@
  * `/a /a/ 301` applies to `/a`, but not to `/a/`: the browser would go round for ever. For the same reason, a rule that
  * only adds or removes the slash never replaces a file: that redirects to its own address.
  */
+import { isInvalidText } from "../../runtime/text.ts";
 import { fillIn, type LineProblem, notUtf8, PathTable, placeholdersIn, readLines, withoutSlash } from "./path_table.ts";
 
 /** The name of the file, in the folder of a site. */
@@ -90,7 +91,7 @@ function pathIn(location: string): string | undefined {
 
 /** Returns a sentence if the rule cannot be used. */
 function parseRule(rule: string): (Redirect & { readonly from: string }) | string {
-  if (rule.includes("\ufffd")) return notUtf8;
+  if (isInvalidText(rule)) return notUtf8;
   if (rule.length > lineLengthMax) return `it is longer than ${lineLengthMax} characters`;
   const words = rule.split(/\s+/);
   const comment = words.findIndex((word) => word.startsWith("#"));
