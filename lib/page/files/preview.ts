@@ -1,6 +1,6 @@
 /** The preview of a file: a picture, a PDF, a rendered page, or the beginning of a text. Scripts do not run. */
 import { isPdfType } from "../../albums/file_kind.ts";
-import { decodeText } from "../../runtime/text.ts";
+import { decodeText, isInvalidText } from "../../runtime/text.ts";
 import { element } from "../shared/element.ts";
 import { fileIcon } from "../controls/icon.ts";
 import { lastPart } from "./names.ts";
@@ -78,7 +78,8 @@ async function showText(host: HTMLElement, url: string): Promise<void> {
   if (!answer.ok) return;
   // The range may end inside a character.
   const text = decodeText(new Uint8Array(await answer.arrayBuffer())).replace(/\ufffd$/, "");
-  host.replaceChildren(element("pre", {}, text));
+  const warning = isInvalidText(text) ? "This file is not in UTF-8, so some letters cannot be shown.\n\n" : "";
+  host.replaceChildren(element("pre", {}, warning + text));
 }
 
 /** The icon stays if the server does not answer. */

@@ -1,5 +1,6 @@
 /** Notes and PDFs on a phone. `../three_browsers/walk.ts` checks that each engine draws a PDF. */
 import { assert, assertEquals } from "@std/assert";
+import { Buffer } from "node:buffer";
 import { eventually } from "../../support/eventually.ts";
 import { greenPdf } from "../three_browsers/pdf.ts";
 import { needsBrowser } from "./browser.ts";
@@ -19,8 +20,15 @@ Deno.test({
       };
       await page.setViewportSize({ width: 390, height: 800 });
 
-      await test.step("a note from an old Windows is decoded and wrapped", async () => {
-        await show("note.txt", Uint8Array.from("Grüße aus Köln. ".repeat(20), (letter) => letter.charCodeAt(0)));
+      await test.step("a note is decoded and wrapped, or says that it is not in UTF-8", async () => {
+        const text = "Grüße aus Köln. ".repeat(20);
+        await show("old.txt", Buffer.from(text, "latin1"));
+        await watched.waitForText("#panel pre", "This file is not in UTF-8");
+        // The preview ends inside a character.
+        await show("long.txt", `a${"ü".repeat(1500)}`);
+        await watched.waitForText("#panel pre", "aüü");
+        assertEquals(await page.textContent("#panel pre"), `a${"ü".repeat(749)}`);
+        await show("note.txt", Buffer.from(`\ufeff${text}`, "utf16le"));
         await watched.waitForText("#panel pre", "Grüße aus Köln");
         assertEquals(await page.locator("#panel pre").evaluate((note) => note.scrollWidth - note.clientWidth), 0);
         await watched.assertAccessible();

@@ -111,6 +111,7 @@ Deno.test("each line of _redirects that cannot be used is named", () => {
     ["/%ff /b", "the path is not percent-encoded UTF-8"],
     ["/\ufffdber /b", "the file is not in UTF-8"],
     ["/a /\ufffdber", "the file is not in UTF-8"],
+    ["/\0a\0 \0/\0b\0", "the file is not in UTF-8"],
   ];
   const { problems } = new Redirects(cases.map(([line]) => line).join("\r\n"));
   assertEquals(problems, cases.map(([, reason = ""], index) => ({ line: index + 1, reason })));
