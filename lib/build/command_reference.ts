@@ -2,7 +2,7 @@
 import { manualOf, type Row, subcommandsOf } from "../cli/command.ts";
 import { commandGroups, commands } from "../cli/commands.ts";
 import { connectionFlags, outputFlags, ringNote } from "../cli/flags/common_flags.ts";
-import { describeFlag, flagText, type Manual, wrap } from "../cli/flags/help.ts";
+import { flagText, type Manual, wrap } from "../cli/flags/help.ts";
 import type { Flag } from "../cli/flags/parse_flags.ts";
 
 /** The file with the reference. */
@@ -111,7 +111,7 @@ function textBlocks(text: string): string[] {
 function flagTable(flags: readonly Flag[]): string {
   return table(
     ["Flag", "Meaning"],
-    flags.map((flag) => [`\`${flagText(flag).trim()}\``, withCode(describeFlag(flag))]),
+    flags.map((flag) => [`\`${flagText(flag).trim()}\``, withCode(flag.help)]),
   );
 }
 

@@ -51,7 +51,7 @@ export async function runWithoutCommand(args: readonly string[]): Promise<ExitCo
       await printText(await helpOn(args.find((arg) => !helpWords.includes(arg)) ?? "ring"));
       return exitCode.done;
     case "version":
-      // One word, as `ring upgrade` of earlier releases expects.
+      // One word, as `ring upgrade` expects.
       printLine(`ring ${version}${/^\w+$/.test(commit) ? `+${commit}` : ""}`);
       return exitCode.done;
     case "licenses":

@@ -81,7 +81,7 @@ export interface PutOptions {
   readonly modified?: number;
   /**
    * Puts the file only if the current file has this stamp, or, if the stamp is empty, only if there is no file of this
-   * name. Older servers ignore this condition.
+   * name.
    */
   readonly replaces?: Replaceable;
   /**

@@ -25,7 +25,7 @@ export interface Plan {
   readonly steps: readonly PlannedStep[];
   /** The ID of the command that the steps undo. */
   readonly command?: string;
-  /** The writes of that command. Servers of older releases leave them out. */
+  /** The writes of that command. */
   readonly undone?: LoggedCommand;
   /** The ID of another command that the user may mean. */
   readonly rival?: string;

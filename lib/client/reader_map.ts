@@ -3,7 +3,7 @@ import type { ListAnswer, ReachingKey, Visitors } from "../protocol/requests.ts"
 
 /** The readers of some files at one time. All names are normalised. */
 export class ReaderMap {
-  /** Whether the server has answered. One of an older release does not, nor one that cannot read the passwords now. */
+  /** Whether the server has answered. It does not if it cannot read the passwords now. */
   isKnown = true;
   /** The readers of each listed file. */
   readonly files = new Map<string, Visitors>();

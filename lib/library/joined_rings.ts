@@ -19,9 +19,9 @@ const newKey = { waitMs: 1000, lookMs: 50 };
 export interface JoinedRing {
   /** The addresses of its servers, beginning with the one in the invitation. */
   readonly addresses: readonly Address[];
-  /** The password of this computer or of a key; or the ring's secret, if an older release was part of the join. */
+  /** The password of this computer or of a key; or the ring's secret, if the join has given no key. */
   readonly secret: Secret;
-  /** The name of this computer, and the fingerprints of the ring's secret. An older release may have removed both. */
+  /** The name of this computer, and the fingerprints of the ring's secret. A stored entry may lack both. */
   readonly name?: string | undefined;
   readonly fingerprints?: readonly Fingerprint[] | undefined;
   /** In milliseconds since 1970. */

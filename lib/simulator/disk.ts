@@ -126,7 +126,7 @@ export class Disk {
     this.sync();
   }
 
-  /** Loses the log of private due records, as a run of an older release would. */
+  /** Loses the log of private due records. */
   loseLog(): void {
     this.#privateDue.clear();
     this.#log = undefined;
@@ -157,15 +157,13 @@ export class Disk {
     return this.#records.get(name);
   }
 
-  /** Returns one page of the records that differ. A quarter of the servers ignore `within`, as older releases do. */
+  /** Returns one page of the records that differ. */
   compare(
-    { within, ...range }: Omit<EffectOf<"compare">, "type" | "token">,
+    range: Omit<EffectOf<"compare">, "type" | "token">,
     listed = this.compared,
   ): ResultOf<"compared"> {
     const limit = Math.min(range.limit, pageMax);
-    // An older release has no due records.
-    const isOlder = /[0-3]$/.test(this.id) && listed === this.compared;
-    return comparePage(listed, { ...range, limit, ...(within && !isOlder && { within }) });
+    return comparePage(listed, { ...range, limit });
   }
 
   pageDigests(range: PlaceRange, listed = this.compared): readonly string[] {

@@ -18,7 +18,7 @@ export interface Found extends Words, Pick<Problem, "size" | "incarnation" | "is
   readonly folders?: readonly FolderCount[];
   /** Present if it can be dismissed. A problem with another mark is shown again. */
   readonly mark?: string | number;
-  /** Its `about` in older releases, whose dismissals still count. */
+  /** Another `about` that stored dismissals may have. */
   readonly formerly?: string;
 }
 

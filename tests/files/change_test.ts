@@ -33,13 +33,13 @@ function namesIn(backend: FakeBackend): string {
   ).join(" ");
 }
 
-/** Whether the ring can change many files at one moment. It cannot while it has a server of an older version. */
+/** Whether the ring can change many files at one moment. It cannot in a bucket. */
 const ways = [[true, "at one moment"], [false, "one by one"]] as const;
 
-for (const [allServersKeepFacts, way] of ways) {
+for (const [isAtomic, way] of ways) {
   Deno.test(`a change ${way} leaves out what cannot be changed, and says why`, async () => {
     const backend = new FakeBackend();
-    backend.allServersKeepFacts = allServersKeepFacts;
+    backend.hasBuckets = !isAtomic;
     const files = [
       copyOf(backend, "latest", "1"),
       copyOf(backend, "a.css", "2"),
@@ -50,8 +50,8 @@ for (const [allServersKeepFacts, way] of ways) {
     backend.put("b", "other");
     const refused = await change(backend, files);
     assertEquals(refused["b"], "Somebody else has changed it in the meantime");
-    assertEquals(Object.keys(refused).toSorted(), allServersKeepFacts ? ["b", "latest"] : ["b"]);
-    const found = allServersKeepFacts ? "a.css b latest/notes.txt" : "a.css b latest latest/notes.txt";
+    assertEquals(Object.keys(refused).toSorted(), isAtomic ? ["b", "latest"] : ["b"]);
+    const found = isAtomic ? "a.css b latest/notes.txt" : "a.css b latest latest/notes.txt";
     assertEquals(namesIn(backend), found);
   });
 }
@@ -67,7 +67,7 @@ Deno.test("with `isWhole` nothing is changed if one file cannot be", async () =>
 
 Deno.test("one by one, passwords come first, then styles, pages and deletions", async () => {
   const backend = new FakeBackend();
-  backend.allServersKeepFacts = false;
+  backend.hasBuckets = true;
   const files = [
     deletionOf(backend, "old.css"),
     deletionOf(backend, "folder"),
@@ -87,7 +87,7 @@ Deno.test("one by one, passwords come first, then styles, pages and deletions", 
 
 Deno.test("if the ring cannot store the styles, the pages and the old files stay", async () => {
   const backend = new FakeBackend();
-  backend.allServersKeepFacts = false;
+  backend.hasBuckets = true;
   const files = [deletionOf(backend, "old.css"), copyOf(backend, "index.html", "1"), copyOf(backend, "new.css", "2")];
   backend.answer = { status: 507, error: "There is no room" };
   const refused = await change(backend, files);

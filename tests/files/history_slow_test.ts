@@ -1,7 +1,8 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { History } from "../../lib/files/history/history.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
-import { encodeMore, type Origin } from "../../lib/protocol/records/origin.ts";
+import { encodeMore } from "../../lib/protocol/records/facts.ts";
+import type { Origin } from "../../lib/protocol/records/origin.ts";
 import type { LoggedCommand, PlanAnswer, PlannedStep } from "../../lib/protocol/requests.ts";
 import { purgedFolder } from "../../lib/ring/file_record.ts";
 import { stampLast, stampMillis } from "../../lib/ring/stamp.ts";

@@ -279,7 +279,6 @@ await loadPart({
   "tests/storage/write_ahead_log_test.ts": () => import("../storage/write_ahead_log_test.ts"),
   "tests/support/test_clock_test.ts": () => import("../support/test_clock_test.ts"),
   "tests/support/without_permissions_test.ts": () => import("../support/without_permissions_test.ts"),
-  "tests/sync/access/private_ring_test.ts": () => import("../sync/access/private_ring_test.ts"),
   "tests/sync/backup/backup_list_test.ts": () => import("../sync/backup/backup_list_test.ts"),
   "tests/sync/deploy/other_sites_test.ts": () => import("../sync/deploy/other_sites_test.ts"),
   "tests/sync/folder/bucket_tags_test.ts": () => import("../sync/folder/bucket_tags_test.ts"),

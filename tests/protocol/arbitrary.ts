@@ -1,6 +1,6 @@
 /** Random messages of every type, from one server to another or to a client, for fast-check. */
 import { nameError } from "../../lib/protocol/records/name.ts";
-import { encodeMore } from "../../lib/protocol/records/origin.ts";
+import { encodeMore } from "../../lib/protocol/records/facts.ts";
 import type { ClientAnswer } from "../../lib/protocol/requests.ts";
 import { bucketCount, bucketDigits, emptySha256, type FileRecord } from "../../lib/ring/file_record.ts";
 import { memberStatuses } from "../../lib/ring/membership/member.ts";

@@ -214,7 +214,6 @@ export const clientAnswers: readonly ClientAnswer[] = [
     readOnly: true,
     compared: 256,
     undoBytes: 1_000_000,
-    changes: true,
     files: 1,
     bytes: 5,
     digest: digest("e"),

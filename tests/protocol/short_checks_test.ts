@@ -24,12 +24,6 @@ Deno.test("a check that repeats the last one is short, and arrives whole", () =>
   assertEquals(sent, [undefined, [1, 1003], undefined]);
 });
 
-Deno.test("an older server never gets a short check", () => {
-  const here = {};
-  expandCheck(here, JSON.parse(JSON.stringify(checked)));
-  assertEquals([check, check].map((message) => valueIn(encodeCheck(here, message)).type), ["CHECK", "CHECK"]);
-});
-
 Deno.test("a short check that follows no check, or has no numbers, is refused", () => {
   const here = {};
   assertThrows(() => expandCheck(here, { again: [1, 1] }), ProtocolError);

@@ -4,7 +4,7 @@ import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import { ImpliedCommands } from "../../lib/files/client_changes.ts";
 import { History } from "../../lib/files/history/history.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
-import { encodeMore } from "../../lib/protocol/records/origin.ts";
+import { encodeMore } from "../../lib/protocol/records/facts.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";

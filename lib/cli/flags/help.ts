@@ -30,12 +30,7 @@ export function introductionOf({ headline, usage, ringNote }: Manual): string {
 }
 
 function flagList(flags: readonly Flag[]): string {
-  return twoColumns(flags.map((flag) => [flagText(flag), describeFlag(flag)]));
-}
-
-/** The description of a flag. */
-export function describeFlag({ help, formerly }: Flag): string {
-  return formerly === undefined ? help : `${help}; formerly --${formerly}`;
+  return twoColumns(flags.map((flag) => [flagText(flag), flag.help]));
 }
 
 /** A list of flags or commands, each with its description. */

@@ -24,8 +24,6 @@ export interface Flag<Options extends object = object> {
   readonly short?: string;
   /** Names of this flag in other programs: `host` for `ip`. The error message for such a word suggests this flag. */
   readonly synonyms?: readonly string[];
-  /** An older name, which still works. */
-  readonly formerly?: string;
   /** The placeholder for its value in the help: `PORT`. A flag without a value is a switch. */
   readonly value?: string;
   /** The value may be left out. */
@@ -231,9 +229,7 @@ function normalizeArg(arg: string, { command, flags }: Known): string {
   const match = /^(--?)([a-z][a-z\d-]*)(=.*)?$/s.exec(arg);
   if (match === null) return arg;
   const [, dashes, name, value = ""] = match;
-  const flag = flags.find((flag) =>
-    flag.name === name || flag.formerly === name || (dashes === "-" && flag.short === name)
-  );
+  const flag = flags.find((flag) => flag.name === name || (dashes === "-" && flag.short === name));
   if (flag === undefined) return arg;
   if (flag.value !== undefined) return `--${flag.name}${value}`;
   if (value !== "") throw new UsageError(`--${flag.name} takes no value`, command);

@@ -182,7 +182,7 @@ function mirrorLines(mirrors: readonly ListedMirror[], place: string): readonly 
   });
   return [
     `These mirrors remove the purged files from their folders, but keep a copy in ${asideFolder}/ for ${asideDays} ` +
-    "days (those of older releases keep none). To remove that copy, wait until the mirror has caught up, and run:",
+    "days. To remove that copy, wait until the mirror has caught up, and run:",
     ...commands,
   ];
 }

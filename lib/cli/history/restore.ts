@@ -8,7 +8,6 @@ import { emptyMirrorList, type ListedMirror } from "../../protocol/internal_file
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isCommandIdStart } from "../../protocol/records/command_id.ts";
 import { isFolderName, isHeadersFile, quotePath, quoteText } from "../../protocol/records/name.ts";
-import { isMirrorCommand, mirrorSaveText } from "../../protocol/records/origin.ts";
 import { logsOf } from "../../protocol/records/sqlite_files.ts";
 import type { PlanAnswer, PlannedStep, Verdict } from "../../protocol/requests.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
@@ -177,10 +176,6 @@ async function undo(
     return { ...plan, status, undone: plan.undone ?? await findCommand(client, plan.command ?? id) };
   });
   if (undone !== undefined) {
-    // Servers of older releases may choose a change that a mirror has made.
-    if (id === "" && isMirrorCommand(undone)) {
-      throw new RingError("conflict", `${mirrorSaveText(command)}; \`ring log\` shows the others`);
-    }
     const when = formatAgo(Date.now() - undone.until);
     context.print(`undoing ${command}, ${when}: ${describeCommand(undone)}`);
   }

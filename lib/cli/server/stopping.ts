@@ -30,7 +30,7 @@ export function markStopping(folder: string): Disposable | undefined {
   }
 }
 
-/** Whether the server of a data folder is stopping. False for older releases, and if the folder cannot be locked. */
+/** Whether the server of a data folder is stopping. False if the folder cannot be locked. */
 export function isStopping(folder: string): boolean {
   return ignoring([Error], () => {
     using file = Deno.openSync(folder);

@@ -15,7 +15,7 @@ const aliveMs = 10_000;
 
 const log = logger("server");
 
-/** Whether this process is the service of the machine, also by the unit of an older release. */
+/** Whether this process is the service of the machine, whatever its unit says. */
 function isService(): boolean {
   return Deno.build.os === "linux" && ifFound(() => Deno.cwd()) === serviceFolder;
 }

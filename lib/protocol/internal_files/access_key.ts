@@ -137,7 +137,7 @@ export function keyFileOf(name: string): string {
 }
 
 /**
- * The content of the file. Older servers may ignore `isLink`, `met`, `pastFrom`, `label`, `from`, `cover` and
+ * The content of the file. Its version does not depend on `isLink`, `met`, `pastFrom`, `label`, `from`, `cover` and
  * `sendsOthers`.
  */
 export function encodeKey(key: Omit<AccessKey, "name">): string {
@@ -179,7 +179,7 @@ export function decodeKey(
   const { version, write, read, nonce, add, until, bytes, files, met, pastFrom, label, from } = fields;
   if (typeof nonce !== "string" || nonce.length < 32) return undefined;
   if (!areFolders(write) || !areFolders(read)) return undefined;
-  // Older releases did not store `isLink`. They made links over HTTP, where each write names its program, and
+  // A stored link may lack `isLink`. Such links were made over HTTP, where each write names its program, and
   // `ring key add` named none. Only links had the fields of the versions 2 and 3.
   const isLink = fields.isLink ?? (version !== 1 || factOf(record, "what") !== undefined);
   const key = {

@@ -45,7 +45,7 @@ export interface ListedBackup extends BackupReport {
   readonly intervalMs?: number;
   /** The last few of these times, the newest first, without those within one day. */
   readonly intervalsMs?: readonly number[];
-  /** The trouble that a server of an older release has sent to the webhook since the last complete backup. */
+  /** Only in stored lists: the trouble that was sent to the webhook since the last complete backup. */
   readonly told?: BackupTrouble;
 }
 
@@ -68,7 +68,7 @@ function periodOf(backup: ListedBackup): number | undefined {
   return backup.periodMs ?? intervals[Math.floor((intervals.length - 1) / 2)];
 }
 
-/** An older release keeps only the last interval, so there may have been more. */
+/** A stored list may have only the last interval, so there may have been more. */
 function intervalsOf({ intervalMs, intervalsMs }: ListedBackup): readonly number[] {
   return intervalsMs ?? (intervalMs === undefined ? [] : [intervalMs, intervalMs]);
 }
@@ -137,7 +137,7 @@ export function withInstallation(
   ];
 }
 
-/** The backups that the list keeps at the time `now`. An older release has an entry for each host name of a computer. */
+/** The backups that the list keeps at the time `now`. A stored one may have an entry for each host name of a computer. */
 export function currentBackups(backups: readonly ListedBackup[], now: number): readonly ListedBackup[] {
   const distinct = backups.filter((backup) =>
     backup === backups.find((other) => other.computer === backup.computer && isSameFolder(other, backup))

@@ -90,7 +90,7 @@ export function isActive(computer: Computer | undefined): boolean {
   return computer !== undefined && computer.endedAt === undefined;
 }
 
-/** The password of the computer with this ID. It has the form of any key's, so older programs can use it. */
+/** The password of the computer with this ID. It has the form of any key's. */
 export function computerPassword(secret: Secret, id: string): Secret {
   const [first = "", ...others] = secret.all.map((one) => {
     const digits = one.derive("ring computer", [id]).toBase64({ alphabet: "base64url", omitPadding: true });

@@ -1,6 +1,6 @@
 /**
  * The time of a link that was extended. It has a file of its own, as the file of a key is never rewritten: after a
- * partition, that could undo a click on End. At servers of older releases, the link ends at its first time.
+ * partition, that could undo a click on End.
  */
 import type { Stamp } from "../../ring/stamp.ts";
 import { internalNames } from "./names.ts";

@@ -35,8 +35,8 @@ export function markerLine(folder: string, acl: Acl): ListedFile {
 }
 
 /**
- * Whether a marker makes the files in its folder private. Its tombstone does, too, unless an older release has written
- * it: in older releases, new files in a deleted private folder were public.
+ * Whether a marker makes the files in its folder private. Its tombstone does, too, unless it was stored
+ * without the fact `was`: new files in such a deleted folder have always been public.
  */
 export function isClosing(marker: Pick<FileRecord, "deleted" | "more"> | undefined): boolean {
   return marker !== undefined && factOf(marker, "acl") === "private" &&

@@ -60,7 +60,7 @@ export interface Mount extends BucketLocation {
   readonly folder: string;
   /** Absent if the credentials are encrypted with an older secret, which the ring does not have any more. */
   readonly credentials?: MountCredentials;
-  /** Absent if the store was not tested: the key may only read, or an older release has mounted the folder. */
+  /** Absent if the store was not tested: the key may only read, or the mount was stored without a test. */
   readonly habits?: StoreHabits | undefined;
 }
 

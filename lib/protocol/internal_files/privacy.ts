@@ -7,7 +7,7 @@
  * - `all` exists while the ring is private.
  * - A publication, such as `folders/www`, exempts one place. It counts only if it is not older than `all`.
  * - `site/www` gives the ring a site folder. Such a ring is private, and publishes only whole top folders. It has the
- *   other two records as well, so an older server stays closed.
+ *   other two records as well, so a reader of only those finds it closed.
  * - `root` says that the owner has chosen the site `/`, so that no server gives the empty ring a site folder.
  *
  * With a site folder, {@linkcode isPublished} and the passwords of `_headers` are all that decides about visitors.

@@ -22,7 +22,7 @@ export function movedTo(record: Named | undefined): string | undefined {
   return move && record.name.startsWith(move.from) ? move.to + record.name.slice(move.from.length) : undefined;
 }
 
-/** The old name of a file, if a move has written this record. Older releases copy the fact into later writes. */
+/** The old name of a file, if a move has written this record. Later stored writes may have a copy of the fact. */
 export function movedFrom(record: Named): string | undefined {
   const move = record.deleted ? undefined : factOf(record, "moved");
   return move && record.name.startsWith(move.to) ? move.from + record.name.slice(move.to.length) : undefined;

@@ -5,15 +5,11 @@
  * and `ring undo` uses them to find the writes of a command.
  */
 import { BoundedMap } from "../../runtime/bounded_map.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
+import { type FileRecord, stagingFolder } from "../../ring/file_record.ts";
 import { commandKindOf } from "./command_kind.ts";
 import { factOf, type Facts, factsOf, withFacts } from "./facts.ts";
 import { isFromGuest } from "./guest_files.ts";
 import { foldersOf, isLongerThan } from "./name.ts";
-
-// Older programs import these from here.
-export { commandId, commandTime, isCommandId, isCommandIdStart } from "./command_id.ts";
-export { encodeMore } from "./facts.ts";
 
 /** The origin of a write, as far as it is known. */
 export type Origin = Pick<Facts, "by" | "computer" | "login" | "command" | "what">;
@@ -52,8 +48,8 @@ export function originOf({ more }: Pick<FileRecord, "more">): Origin {
 }
 
 /**
- * The kind of writer that a file belongs to; `undefined` for a tombstone, and if it is none of them. Mirrors of older
- * releases have left only the text of their command. That text can only spare a file.
+ * The kind of writer that a file belongs to; `undefined` for a tombstone, and if it is none of them. A stored record
+ * may have only the text of a mirror's command. That text can only spare a file.
  */
 export function putByOf(record: Pick<FileRecord, "more" | "deleted"> | undefined): Facts["putBy"] {
   if (record === undefined || record.deleted) return undefined;
@@ -64,8 +60,8 @@ export function putByOf(record: Pick<FileRecord, "more" | "deleted"> | undefined
 }
 
 /**
- * The depth of the folder whose deploy has put a file; `undefined` if none has, or if that is not known. Older releases
- * have left the folder only in the text of their command.
+ * The depth of the folder whose deploy has put a file; `undefined` if none has, or if that is not known. A stored record
+ * may have the folder only in the text of its command.
  */
 export function deployDepthOf(record: Pick<FileRecord, "more" | "deleted">): number | undefined {
   if (putByOf(record) !== "sync") return undefined;
@@ -106,7 +102,7 @@ export function factsWithoutOrigin(record: Pick<FileRecord, "more">): string | u
     passwordFrom: undefined,
     series: undefined,
   };
-  // An older mirror has not written this fact, and its origin ends here.
+  // A stored record may have this fact only in its origin, which ends here.
   const facts = withFacts(record.more, { ...none, ...(putByOf(record) === "mirror" && { putBy: "mirror" }) });
   return facts === "{}" ? undefined : facts;
 }
@@ -116,6 +112,11 @@ export function mirrorSaveText(id: string): string {
   return "The last change from this machine was made by a mirror, so the undo needs an ID. An undo would delete the " +
     "files that the mirror has added, in every mirrored folder, including the originals. If you want that, or the " +
     `mirror has only changed or deleted files, run \`ring undo ${id}\``;
+}
+
+/** Whether a write stages a body for a mirror's next change. The core gets this as the field `isStagedByMirror`. */
+export function isStagedByMirror(name: string, write: Pick<FileRecord, "more">): boolean {
+  return name.startsWith(stagingFolder) && factOf(write, "isContent") === true && isMirrorCommand(factsOf(write));
 }
 
 /** Whether one command has written both records. */

@@ -1,6 +1,5 @@
 /**
- * The requests about computers (`lib/files/access/COMPUTERS.md`), and their answers. They need the ability
- * `knowsComputers`. Times are in milliseconds since 1970.
+ * The requests about computers (`lib/files/access/COMPUTERS.md`), and their answers. Times are in milliseconds since 1970.
  */
 import { inlineBytesMax, nameBytesMax } from "../../ring/file_record.ts";
 import { membersMax } from "../../ring/membership/member.ts";
@@ -80,11 +79,8 @@ export const readSecretNotes = objectOf({
 /** The things that a client can ask for, by the field `act`. */
 const acts = {
   list: objectOf({}),
-  /** Lists what has access, without the first `skip` rows. Needs `listsAccess`. */
-  access: objectOf({ skip: readCount }, {
-    /** Absent for older clients, which reject a list with that kind of row. */
-    withPreviews: readTrue,
-  }),
+  /** Lists what has access, without the first `skip` rows. */
+  access: objectOf({ skip: readCount }),
   forget: objectOf({ name: textUpTo(nameBytesMax) }),
   /** Notes that the client has run a command that no undo takes back. */
   done: objectOf({ what: textUpTo(whatBytesMax) }),
@@ -178,7 +174,7 @@ export const computerAnswers = {
     keptFrom: readDate,
     /** With `disclosures`: whether the server has `--notify`. */
     notifies: readBoolean,
-    /** With `disclosures`; absent if the server lacks `listsAccess`. */
+    /** With `disclosures`. */
     notes: readSecretNotes,
   }),
 };

@@ -27,7 +27,7 @@ export const verifyNamesMax = 64;
 export const controlRequests = {
   /** Asks the server to leave the ring and stop. */
   LEAVE: objectOf({}, {
-    /** The server must stay while no other one has its files and older versions. Older servers ignore it. */
+    /** The server must stay while no other one has its files and older versions. */
     safely: readTrue,
   }),
   /** Removes a `member` that will not return from the list: its address, or the first digits of its id. */

@@ -53,7 +53,7 @@ const readDeploy = objectOf({
    * `deployed` in the STATUS from before the client has compared the folder. A later deploy of it refuses the change.
    */
   since: emptyOr(readStamp),
-  /** The folders or files in `folder` that it changes, as in a move. Older servers take all of `folder` for changed. */
+  /** The folders or files in `folder` that it changes, as in a move. */
   places: listOf(textUpTo(nameBytesMax), deployPlacesMax),
 });
 
@@ -89,7 +89,7 @@ const readPack: typeof readPackFields = (value, at) => {
   throw new ProtocolError(400, `Cannot accept a PACK: ${reason}`);
 };
 
-/** The requests. Older servers ignore the optional fields; `abilities.ts` in the core says which they know. */
+/** The requests. */
 export const fileRequests = {
   GET: objectOf({ item: readName }, {
     /** Gets the version with this stamp instead of the current one. */
@@ -107,7 +107,7 @@ export const fileRequests = {
     beside: readTrue,
     /** With `beside`: the bytes that the change still has to upload. Versions are evicted only if those fit, too. */
     following: readCount,
-    /** The name of the file whose content this is: the copy stays private if that is. Needs `keepsPrivate`. */
+    /** The name of the file whose content this is: the copy stays private if that is. */
     source: readName,
     /** As in the list of a change. A bucket refuses the file if it would get other readers. */
     readers: readReaders,
@@ -115,7 +115,7 @@ export const fileRequests = {
     mirrored: readTrue,
     /** With `mirrored`: the series of the write, for the facts of its record. */
     series: readSeries,
-    /** The fact `ownerOnly`, if the client has read the mode of the file. Older servers ignore it. */
+    /** The fact `ownerOnly`, if the client has read the mode of the file. */
     ownerOnly: readBoolean,
     /**
      * Stores the file only as an older version: the one before the version with this stamp. So of two changes at the
@@ -155,7 +155,7 @@ export type PackRequest = Message<typeof fileRequests, "PACK">;
 /** The facts about a file of a pack that the list of a change needs. */
 export type PackedFacts = ReturnType<typeof readPacked>;
 const readPacked = objectOf({ sha256: readDigest, contentType: readContentType, modified: readDate }, {
-  /** Whether the ring has no file of this name yet. Older servers leave it out. */
+  /** Whether the ring has no file of this name yet. */
   isNew: readBoolean,
 });
 

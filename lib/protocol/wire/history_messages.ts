@@ -47,7 +47,7 @@ export const gapFilesMax = 10_000;
 const readCommandId = textThat(isCommandId, "the ID of a command: 10 letters and digits");
 const readWhat = textUpTo(whatBytesMax);
 
-/** The command that a write belongs to: the log of commands shows it. Older servers ignore it. */
+/** The command that a write belongs to: the log of commands shows it. */
 export type InCommand = Partial<ObjectOf<typeof inCommand>>;
 export const inCommand = {
   /** The ID of the command (`lib/protocol/records/origin.ts`). */
@@ -86,7 +86,7 @@ const readRestore = objectOf({ prefix: textUpTo(nameBytesMax), at: readDate, aft
   follows: readTrue,
 });
 
-/** Older servers answer these with 400, or ignore their optional fields. */
+/** The requests about the past. */
 export const historyRequests = {
   /** Lists at most `limit` commands, the newest first. */
   LOG: objectOf({}, { before: readStamp, limit: readCount }),
@@ -112,7 +112,7 @@ export const historyRequests = {
 /** A command that has changed files, reconstructed from its writes. */
 export type LoggedCommand = ReturnType<typeof readLogged>;
 const readLogged = objectOf({
-  /** Empty if the writes name no command, like those of older servers. */
+  /** Empty if the writes name no command. */
   id: emptyOr(readCommandId),
   /** When its first and its last write were made. */
   from: readCount,
@@ -168,7 +168,7 @@ const readStep = objectOf({ item: readName, replaces: emptyOr(readStamp) }, {
   lost: readTrue,
   /**
    * The file was moved, and this may be its only copy. Then `changed` (it came from a bucket) or `lost` (its old name
-   * cannot come back) is true as well, so that older clients do not change the file either.
+   * cannot come back) is true as well, so that no client changes the file.
    */
   moved: readTrue,
 });
@@ -191,7 +191,7 @@ export const historyAnswers = {
   /** The current record is the first, if there is one. Tombstones are listed, too. */
   VERSIONS: objectOf({ status, records: readRecords }, {
     next: readStamp,
-    /** The stamp of the last tombstone of this name that a GC has dropped. Older servers leave it out. */
+    /** The stamp of the last tombstone of this name that a GC has dropped. */
     dropped: readStamp,
   }),
   /** The status is 404 if there is no such command, 409 if several match, 410 if the versions are not kept any more. */
@@ -199,7 +199,7 @@ export const historyAnswers = {
     next: readPlanPlace,
     /** The ID of the command that the steps undo. */
     command: readCommandId,
-    /** The writes of that command for which this page has the steps. Servers of older releases leave it out. */
+    /** The writes of that command for which this page has the steps. */
     undone: readLogged,
     /**
      * In an undo without an ID: another command that the user may mean. One of the two is a program's on that machine.
@@ -212,11 +212,11 @@ export const historyAnswers = {
   /** The `versions` are in the order in which they were replaced. */
   ENDED: objectOf({ status, versions: listOf(readEnded, pageRecordsMax), keptFrom: readCount }, {
     next: readLabel,
-    /** How many bytes all versions of this server take. Absent if it is of an older release. */
+    /** How many bytes all versions of this server take. */
     bytes: readCount,
     /** This server is still getting versions from others. */
     partial: readTrue,
-    /** The gaps before `keptFrom`. Only in an answer without versions, and not from servers of older releases. */
+    /** The gaps before `keptFrom`. Only in an answer without versions. */
     gaps: readGaps,
   }),
 };

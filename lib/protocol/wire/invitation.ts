@@ -41,13 +41,13 @@ export function invitationEnd(until: number): number {
   return 2 * Math.ceil(until / 2000);
 }
 
-/** Takes the place of the secret in the invitations of computers, so that older servers refuse these. */
+/** Takes the place of the secret in the invitations of computers, so that they cannot pass for the owner's. */
 export function invitingForComputers(secret: Secret): Secret {
   const [first = "", ...others] = secret.all.map((one) => one.prove("ring invitation of a computer", []));
   return new Secret(first, others.map((other) => new Secret(other)));
 }
 
-/** Whether a computer may have made the invitation with this end. Older releases use all seconds. */
+/** Whether a computer may have made the invitation with this end. */
 export function isEndOfComputer(end: number): boolean {
   return end % 2 === 1;
 }

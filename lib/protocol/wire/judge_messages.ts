@@ -31,7 +31,7 @@ const readFields = objectOf({ size: readBodySize, contents: listOf(readCount, li
 
 export const judgeRequests = {
   /**
-   * Checks a change without making it. It is no field of a CHANGE, as an older server would ignore that and make the
+   * Checks a change without making it. It is no field of a CHANGE, as a server that ignored the field would make the
    * change. The body has the contents of the uploads that are named like `_headers`, and then the list.
    */
   JUDGE(value: unknown, at: string): ReturnType<typeof readFields> {
@@ -54,9 +54,9 @@ const effects = {
   opened: readFiles,
   /** Everybody would read these new files. */
   added: readFiles,
-  /** These new files would have a password. Older servers leave this out. */
+  /** These new files would have a password. */
   addedWithPassword: readFiles,
-  /** Those of `opened` and `added` that the site opens by exempting another public folder. Older servers omit it. */
+  /** Those of `opened` and `added` that the site opens by exempting another public folder. */
   exempted: readFiles,
   /** These would lose visitors. */
   closed: readFiles,
@@ -77,7 +77,7 @@ const readGain = objectOf({ count: readCount, names: listOf(readName, gainedName
 export const judgeAnswers = {
   JUDGE: objectOf({ status: oneOf([200]) }, {
     refusal: readError,
-    /** Whether the ring refuses the change only for now, as with the status 503. Older servers leave it out. */
+    /** Whether the ring refuses the change only for now, as with the status 503. */
     isTemporary: readTrue,
     ...effects,
     /** Also present with a refusal, as a command may leave out the refused files. */

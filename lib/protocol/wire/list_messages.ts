@@ -26,7 +26,6 @@ export const watchMsMax = 10_000;
 
 const readHashes = listOf(readDigest, packedFilesMax);
 
-/** Older servers ignore all but the first three. */
 const readListOptions = objectOf({}, {
   /** Lists only names that start with this; empty for all. */
   prefix: textUpTo(nameBytesMax),
@@ -56,7 +55,7 @@ export const listRequests = {
   LIST: (value: unknown, at: string) => ({ prefix: "", after: "", ...readListOptions(value, at) }),
   /** Gets the contents of many small files. Needs the ability `bodies`. */
   BODIES: objectOf({ hashes: readHashes }),
-  /** Waits until files change, and lists them. Needs `mirrors`. Older servers ignore the optional fields. */
+  /** Waits until files change, and lists them. */
   WATCH: objectOf({
     /** Lists only names that start with this; empty for all. */
     prefix: textUpTo(nameBytesMax),
@@ -66,7 +65,6 @@ export const listRequests = {
     /** The state of the mirror on this connection, until its next report. */
     mirror: readMirrorReport,
     backup: readBackupReport,
-    /** These two need `expectsBackups`. */
     installedBackup: readInstalledBackup,
     missingFolder: readMissingFolder,
     /** Lists the markers of folders, too. */

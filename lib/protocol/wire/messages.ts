@@ -7,7 +7,14 @@
  * This file has the readers of the messages between servers. `../requests.ts` has those of clients.
  */
 import { assert } from "../../ring/assert.ts";
-import { batchBodyBytes, changedNamesMax, inlineBytesMax, isPack, nameBytesMax } from "../../ring/file_record.ts";
+import {
+  batchBodyBytes,
+  changedNamesMax,
+  type FileRecord,
+  inlineBytesMax,
+  isPack,
+  nameBytesMax,
+} from "../../ring/file_record.ts";
 import { membersMax } from "../../ring/membership/member.ts";
 import {
   type BodyMessage,
@@ -50,6 +57,7 @@ import {
   readWeb,
   textUpTo,
 } from "../field.ts";
+import { isStagedByMirror } from "../records/origin.ts";
 import { quoteText } from "../records/name.ts";
 import { answerReaders, type ClientAnswer, type ClientRequest, type ErrorAnswer, requestReaders } from "../requests.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
@@ -85,7 +93,7 @@ const readClaims = listOf(readStamp, claimsToldMax);
 
 const commandReaders: Readonly<Record<Command["type"], Reader<Command>>> = {
   WRITE: objectOf(
-    { type: oneOf(["WRITE"]), records: listOf(readRecord, writesMax), holder: readId, list: readDigest },
+    { type: oneOf(["WRITE"]), records: listOf(readWritten, writesMax), holder: readId, list: readDigest },
     { upload: readLabel, claims: readClaims, isSpare: readTrue },
   ),
   FIND: objectOf(
@@ -101,6 +109,11 @@ const commandReaders: Readonly<Record<Command["type"], Reader<Command>>> = {
   SURVEY: objectOf({ type: oneOf(["SURVEY"]), upTo: readStamp, surveys: listOf(readSurvey, membersMax) }),
   COLLECT: objectOf({ type: oneOf(["COLLECT"]), upTo: readStamp, list: readDigest }),
 };
+
+function readWritten(value: unknown, at: string): FileRecord {
+  const record = readRecord(value, at);
+  return isStagedByMirror(record.name, record) ? { ...record, isStagedByMirror: true } : record;
+}
 
 const readCommandType = objectOf({ type: oneOf(["WRITE", "FIND", "SURVEY", "COLLECT"]) });
 

@@ -7,7 +7,7 @@
  *
  * The sender cannot see this by itself. Its system accepts at once what a slow line carries in a minute, and then
  * accepts nothing for a long time. Only the receiver sees each packet, so it decides whether a body is too slow
- * (`stall.ts`). Older releases ignore `progressMs`, and never ask for reports.
+ * (`stall.ts`). A program need not ask for reports.
  *
  * A server repeats the last report while it passes the body on to the other servers, or to a bucket. That line may be
  * slow, too.

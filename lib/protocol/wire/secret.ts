@@ -76,7 +76,7 @@ export class Secret {
     return `ring.${randomBytes(generatedBytes).toString("base64url")}`;
   }
 
-  /** Whether a text looks like a secret that was generated, also by older releases, which left out `ring.`. */
+  /** Whether a text looks like a secret that was generated, with or without `ring.` at its start. */
   static isGenerated(text: string): boolean {
     return /^(?:ring\.)?[\w-]{43}$/.test(text);
   }

@@ -192,7 +192,7 @@ export class StallTimer {
     const state = stateOf(this.#connection);
     const isDue = state.isWriting || state.isMidway || this.#answerMs !== undefined;
     // Written bytes count only while the system's send buffer is full. Otherwise they may only have filled the buffer,
-    // and do not prove that the other side receives anything. Older releases send no reports, so this is still needed.
+    // and do not prove that the other side receives anything. A receiver need not send reports.
     const written = last.isWriting && state.isWriting ? state.bytesWritten - last.bytesWritten : 0;
     const bytes = state.bytesReceived - last.bytesReceived + written;
     const stillMs = this.#detector.look({ bytes, isDue }, now);

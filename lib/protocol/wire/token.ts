@@ -9,14 +9,13 @@
  *   other servers, for which the browser has no session. It permits nothing else, and has the nonce of the session.
  * - An upload ticket is in a header field. With it, the page goes on with its uploads at another server
  *   (`lib/web/tus.ts`).
- * - A pass is in a URL, and starts a session: the code that `ring login` prints, or a link of an older release
+ * - A pass is in a URL, and starts a session: the code that `ring login` prints, or a share link with `?link=`
  *   (`link_ticket.ts` has the present form).
  *
  * A browser can also log in with the password of a key (`lib/web/auth/keys.ts`). Its tokens begin with the name of the
  * key and a colon.
  *
- * If a computer has asked for the login, the nonce of each token ends with the ID of that computer. Older servers
- * refuse such a nonce: they would not know that the computer has ended.
+ * If a computer has asked for the login, the nonce of each token ends with the ID of that computer.
  */
 import { randomBytes } from "node:crypto";
 import { loginIdDigits } from "../internal_files/login_files.ts";
@@ -37,7 +36,7 @@ const uploadTicketSeconds = 24 * 3600;
 /** How long a code lasts, in seconds. */
 const codeSeconds = 60;
 
-/** The nonce of a stored login begins with this, and goes on with its ID. Older servers accept no further field. */
+/** The nonce of a stored login begins with this, and goes on with its ID. */
 const storedMark = "0".repeat(12);
 
 /**
@@ -239,7 +238,7 @@ export function decodeToken(text: string): Token | undefined {
   return { ...(user !== undefined && { user }), end: Number(end), nonce, proof };
 }
 
-/** Older servers accept only `ring session`: they would not know that a stored login has ended. */
+/** Each kind of session has its own purpose, so that none passes for another. */
 function purposeOf(session: Pick<Session, "origin" | "nonce">): Purpose {
   if (session.origin === "page") return "ring page session";
   return loginIdOf(session) === undefined ? "ring session" : "ring stored session";

@@ -33,7 +33,7 @@ export const trashRequests = {
     /** Only files that were deleted at this time or later, in milliseconds since 1970. */
     since: readDate,
   }),
-  /** Purges deleted files. It is no field of a PURGE, as an older server would ignore that and delete the others. */
+  /** Purges deleted files. It is no field of a PURGE, as a server that ignored the field would delete the others. */
   EMPTY: objectOf(query, {
     /** The newest deletion that the user has agreed to purge. Without it, the server only says what it would purge. */
     upTo: readStamp,
@@ -70,7 +70,7 @@ const readPurged = objectOf({ name: readName, stamp: readStamp, size: readCount 
 export const trashAnswers = {
   /** The `files` that a restore brings back. A page may be empty although more follow. */
   DELETED: objectOf({ status: oneOf([200]), files: listOf(readDeleted, pageRecordsMax) }, {
-    /** The deleted files whose names later files have taken. Older clients would try to restore them as `files`. */
+    /** The deleted files whose names later files have taken. They cannot be restored like `files`. */
     others: listOf(readDeleted, pageBytesMax),
     next: readPlace,
   }),

@@ -29,7 +29,7 @@ import { type Stamp, stampZero } from "../stamp.ts";
 export interface Lack {
   readonly id: MemberId;
   readonly files: number;
-  /** How many of them are internal, or due. Older releases do not say that. */
+  /** How many of them are internal, or due. */
   readonly known?: number;
 }
 

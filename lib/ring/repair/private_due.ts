@@ -28,7 +28,7 @@ export interface SavedPrivateDue {
   readonly holders: readonly MemberId[];
   /** The members of which this server lacks no other files. A host drops them if it has lost an entry. */
   readonly named: readonly MemberId[];
-  /** This server's incarnation. If the next run finds a higher one, an older release has run meanwhile. */
+  /** This server's incarnation. If the next run finds a higher one, a run in between has not kept this log. */
   readonly incarnation: number;
 }
 

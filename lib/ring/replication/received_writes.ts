@@ -4,14 +4,7 @@
  */
 import { resendMs } from "../circulation/broadcasts.ts";
 import type { ReceivedCircle } from "../circulation/circles.ts";
-import {
-  type FileRecord,
-  hasLargeBody,
-  internalFolder,
-  isLargePart,
-  isStagedByMirror,
-  unpackBodies,
-} from "../file_record.ts";
+import { type FileRecord, hasLargeBody, internalFolder, isLargePart, unpackBodies } from "../file_record.ts";
 import type { MemberId } from "../membership/member.ts";
 import { Estimate } from "../membership/peer.ts";
 import type { Circle, Forward } from "../message.ts";
@@ -117,7 +110,7 @@ export class ReceivedWrites {
         if (--open > 0) return;
         received.status = failures.length > 0 ? "failed" : "stored";
         // A staged body is no missed write: its change fetches it, or is refused itself.
-        for (const failure of failures.filter(({ write }) => !isStagedByMirror(write))) {
+        for (const failure of failures.filter(({ write }) => !write.isStagedByMirror)) {
           const holders = [...new Set([circle.creator, ...[...live, ...membership.others].map(({ id }) => id)])];
           repair.noteUnstored({ ...failure, holders, settledAt: this.#settledAt(circle, command) });
         }

@@ -1,5 +1,5 @@
 /** Notes the files for which this server had no disk space, and tells the core whether the server is full. */
-import { isStagedByMirror } from "../../ring/file_record.ts";
+import { isStagedByMirror } from "../../protocol/records/origin.ts";
 import type { RecordWrite } from "../../ring/step.ts";
 import type { Store } from "../../storage/store.ts";
 import type { Driver } from "./driver.ts";
@@ -33,7 +33,7 @@ export class OwnSpace {
   noteLack({ record, body }: RecordWrite): void {
     if (this.#driver.node.isFirstFile(record.name)) this.#driver.dueBodies.keep(record, body);
     this.unstoredWrites++;
-    if (isStagedByMirror(record)) return this.report();
+    if (isStagedByMirror(record.name, record)) return this.report();
     if (this.#withoutSpace.size < namesWithoutSpaceMax) this.#withoutSpace.add(record.name);
     this.report(true);
   }

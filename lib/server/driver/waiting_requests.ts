@@ -2,6 +2,7 @@
  * The requests that wait for the core. The core answers a GET with a record; this file opens its body, on this server's
  * disk or at another server.
  */
+import { isStagedByMirror } from "../../protocol/records/origin.ts";
 import { nameError, quoteText } from "../../protocol/records/name.ts";
 import type { CollectAnswer, FileAnswer } from "../../protocol/requests.ts";
 import type { EffectOf } from "../../ring/effects.ts";
@@ -85,7 +86,8 @@ export class WaitingRequests {
   #request(waiting: Waiting): void {
     const request = ++this.#lastRequest;
     this.#requests.set(request, waiting);
-    const { ask } = waiting;
+    const isMirrors = waiting.ask.type === "PUT" && isStagedByMirror(waiting.ask.item, waiting.ask);
+    const ask = isMirrors ? { ...waiting.ask, isStagedByMirror: true } as const : waiting.ask;
     const begin = () => this.#driver.handle({ type: "request", request, ask });
     // The time limit of a change depends on its own list, and the last one may have been much longer.
     if (ask.type === "CHANGE") this.#driver.writes.afterChange(begin);

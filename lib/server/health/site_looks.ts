@@ -157,14 +157,12 @@ export class SiteLooks implements Job {
       .ask(address, { type: "STATUS", with: "condition" }, { stallMs: answerMsMax, signal })
       .catch((error) => log.debug(() => `Cannot ask ${address} for its site port: ${String(error)}`));
     if (answer?.type !== "STATUS" || answer.id !== id) return undefined;
-    const { site, flags = [] } = answer.condition ?? {};
-    // An older release names only the port of `/_ring/`, which is usually the same.
-    const { web = "" } = answer.members.find((member) => member.id === id) ?? {};
-    const url = URL.parse(site?.web ?? (flags.includes("ring-http-port") ? "" : web));
+    const { site } = answer.condition ?? {};
+    const url = URL.parse(site?.web ?? "");
     return {
       server: id,
       place: hashOf([address, url, site?.siteUrl]),
-      hasSiteUrl: site?.siteUrl !== undefined || flags.includes("site-url"),
+      hasSiteUrl: site?.siteUrl !== undefined,
       ...(url && { port: Number(url.port) || (url.protocol === "https:" ? 443 : 80) }),
     };
   }

@@ -18,7 +18,7 @@
  *
  * `lines` shows whether the list was cut off: its last lines say which folders are private. Kept backups are sorted by
  * `order`, or else by `made`. `servers` tells one ring from another. `retention` and `held` decide which
- * kept backups stay (`retention.ts`). Earlier releases may write none of these, and write no `stamp`.
+ * kept backups stay (`retention.ts`). A stored list may have none of these, and no `stamp`.
  */
 import { join } from "node:path";
 import {
@@ -84,7 +84,7 @@ export interface BackedFile {
   readonly isLost?: true;
 }
 
-/** The stamp of a file. In the list of an earlier release, its date stands in: it was not written before that. */
+/** The stamp of a file. In a list without stamps, its date stands in: it was not written before that. */
 export function stampOf({ stamp, modified }: BackedFile): Stamp {
   return stamp ?? stampAt(modified);
 }

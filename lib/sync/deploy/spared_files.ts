@@ -8,7 +8,7 @@
  * - In the site's folder, only the folder of a mirror is claimed besides that.
  * - Elsewhere, all that is private is claimed, and all that a mirror, a link or a program has made. The marker of a
  *   folder records that (`isClaiming`). A folder without a marker is claimed by the files in it: mirrors mark only
- *   their own folder, and older releases have marked fewer.
+ *   their own folder, and stored folders may have no marker at all.
  */
 import type { RingClient } from "../../client/client.ts";
 import type { ReaderMap } from "../../client/reader_map.ts";

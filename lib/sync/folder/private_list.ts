@@ -29,7 +29,7 @@ export const privateListName = ".ringprivate";
 const introduction = "# These folders and files are private. " +
   "`ring put`, `sync` and `mirror`\n# keep them private. `./` is this whole folder.\n";
 
-/** The beginning of the line that names the folder of the ring that was downloaded. Older releases ignore it. */
+/** The beginning of the line that names the folder of the ring that was downloaded. */
 const originStart = "# They come from ";
 
 /** The origin of a list for several downloads, which is no folder. */

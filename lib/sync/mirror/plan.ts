@@ -325,7 +325,7 @@ export function isOverlooked({ synced, remote, descent }: Entry): boolean {
   return !isSame && series.after < synced.stamp;
 }
 
-/** The series of a mirror's write. Older releases copy that fact into the writes of other commands. */
+/** The series of a mirror's write. Stored writes of other commands may have a copy of that fact. */
 export function seriesOf(record: FileRecord): Series | undefined {
   return isMirrorCommand(originOf(record)) ? factOf(record, "series") : undefined;
 }

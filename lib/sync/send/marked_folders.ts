@@ -97,7 +97,7 @@ export function claimFolder(client: RingClient, folder: string, { mirrored = fal
   return isDone(client.put(markerNameOf(folder), empty));
 }
 
-/** Whether a write was made. Somebody else may have changed the marker, or an older server may refuse it to a key. */
+/** Whether a write was made. Somebody else may have changed the marker, or a key may lack the permission. */
 async function isDone(write: Promise<unknown>): Promise<boolean> {
   try {
     await write;

@@ -71,7 +71,7 @@ export async function putPacks(
       } catch (error) {
         limit.end();
         if (!(error instanceof RingError)) throw error;
-        // A key without permission, a full disk or an older server refuse the next pack, too.
+        // For a key without permission, or with a full disk, the next pack is refused, too.
         isRefused ||= error.kind === "forbidden" || error.kind === "failed";
       }
     }

@@ -159,7 +159,7 @@ testWithoutSite("empty public folders move, and the moved folders leave nothing 
 testWithoutSite("a running mirror of the whole ring follows the move, and loses nothing", async (owner) => {
   const pages = Array.from({ length: 60 }, (_, index) => `pages/${index}.html`);
   owner.save(Object.fromEntries(["a.txt", ...pages].map((name) => [`all/${name}`, name])));
-  await using mirror = await owner.mirror("~/all --from /");
+  await using mirror = await owner.mirror("~/all --to /");
   await eventually(async () => /up to date/.test((await owner.run("status")).output));
   assertMatch(await convert(owner), /follows the move/);
   const local = () => Array.from(Deno.readDirSync(owner.path("all")), ({ name }) => name).sort().join(" ");

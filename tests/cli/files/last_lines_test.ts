@@ -39,13 +39,11 @@ const urls: [string, readonly SiteAddress[] | undefined, string | undefined][] =
   ["a/index.html", domains, "https://a.example.org/index.html"],
   ["b.html", domains, "https://example.org/b.html"],
   ["b.html", domains.slice(1), undefined],
-  ["b.html", undefined, "http://10.0.0.9:8043/b.html"],
+  ["b.html", undefined, undefined],
 ];
 for (const [name, sites, url] of urls) {
   Deno.test(`the URL of "${name}" is ${url}`, () => {
-    const member = { id: "a", incarnation: 1, status: "alive", address: "10.0.0.9:4043" } as const;
-    const members = [{ ...member, position: "", web: "http://10.0.0.9:8043/" }];
-    assertEquals(urlOf(name, { ...(sites && { sites }), members, id: "a" }), url);
+    assertEquals(urlOf(name, { ...(sites && { sites }) }), url);
   });
 }
 

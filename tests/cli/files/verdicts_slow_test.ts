@@ -1,7 +1,6 @@
 /** Dry runs and questions print the server's verdict, and commands say what they publish. */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { hash } from "node:crypto";
-import { judge } from "../../../lib/sync/send/judge.ts";
 import { atPage, fill, statusesOf } from "../../server/access/site_ring.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
@@ -74,12 +73,6 @@ testWithSite("a dry run names what the deploy then opens and closes", async (own
     const { json } = await owner.run(`sync ~/site/${flag}`);
     assertEquals([json.opened, json.closed], [["www/members/a.txt"], 1]);
   }
-});
-
-testWithSite("an older server is not asked for a verdict", async (owner) => {
-  const { judges: _, ...status } = await owner.context().status();
-  const steps = [{ type: "delete", name: "www/members/_headers" }] as const;
-  assertEquals(await judge(owner.context(), steps, { mode: "whole", status }), {});
 });
 
 testWithSite("a verdict tells a key nothing about other files, their hashes or passwords", async (owner) => {

@@ -32,7 +32,7 @@ for (const table of manuals) {
 for (const table of manuals.filter(({ command }) => !showingOthers.includes(command))) {
   Deno.test(`the help of ${table.command} mentions only flags that exist`, () => {
     // The help on invitations shows how other commands use them.
-    const names = new Set(flagsOf(table).flatMap(({ name, formerly }) => [name, formerly])).add("join");
+    const names = new Set(flagsOf(table).map(({ name }) => name)).add("join");
     const mentioned = [...helpText(table).matchAll(/--([a-z\d-]+)/g)].map(([, name]) => name ?? "");
     assertEquals(mentioned.filter((name) => !names.has(name)), []);
   });

@@ -11,7 +11,7 @@ Deno.test({
   name: "a service mirrors a folder with the given flags, and waits until its disk is there",
   ...needs("env"),
   fn: () => {
-    const unit = mirrorUnit(["my files", "--from", "photos/", "--ip", "10.0.0.1"], place);
+    const unit = mirrorUnit(["my files", "--to", "photos/", "--ip", "10.0.0.1"], place);
     assertStringIncludes(
       unit,
       '"/home/ada/my files/.ring/mirror.db" /usr/bin/ring mirror "/home/ada/my files" --to photos/ --ip 10.0.0.1\n',

@@ -1,8 +1,6 @@
 /** The links and keys that gain files by a move or a restore: in dry runs, commands, mirrors and the page's routes. */
-import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { RingClient } from "../../../lib/client/client.ts";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import type { Gain } from "../../../lib/protocol/requests.ts";
-import { replaceMethod } from "../../server/double.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
 import { askPage, put } from "./household.ts";
@@ -151,18 +149,4 @@ testAsOwner("a mirror calls a moved file public only if it has no password", asy
     const output = await owner.mirrorOnce("~/all --to /");
     assertEquals(output.includes("Everybody can"), isPublic, output);
   }
-});
-
-testAsOwner("commands guess the gains for a server of 1.0.0", async (owner) => {
-  await put(owner, { "album/cake": "cake", "album/passport": "passport", "tax/a": "a" });
-  await type(owner, `delete album/passport; ${share}`);
-  using _ = replaceMethod(RingClient.prototype, "status", (status) =>
-    async function (this: RingClient) {
-      const { namesGains, ...older } = await status.call(this);
-      assert(namesGains);
-      return older;
-    });
-  const lines = ["move tax/a album/", "restore album/ --deleted", "move album/a album/b"];
-  const gains = await Array.fromAsync(lines, async (line) => textOf(Object((await owner.run(line)).json).gains));
-  assertEquals(gains, ["oma: album/a", "oma: album/passport", ""]);
 });

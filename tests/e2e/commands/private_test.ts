@@ -293,10 +293,10 @@ const cases: readonly Case[] = [
         }
       };
       await write("new");
-      await doors.run("sync", folder, "--to", `${s}/`, "--keep");
+      await doors.run("sync", folder, "--to", `${s}/`, "--no-delete");
       assertEquals(await doors.status(`${s}/a.txt`), 401);
       await write("newer");
-      const made = await doors.run("sync", folder, "--to", `${s}/`, "--keep", "--preview", "--json");
+      const made = await doors.run("sync", folder, "--to", `${s}/`, "--no-delete", "--preview", "--json");
       const { id, preview } = JSON.parse(made);
       const opened = await ask(portOf(doors.ring), new URL(preview).pathname);
       const [Cookie = ""] = opened.header("set-cookie")?.split(";") ?? [];
@@ -455,7 +455,7 @@ const cases: readonly Case[] = [
       await doors.run("get", `${s}/club/`, "-o", `from-${s}`);
       await Deno.writeTextFile(doors.machine.path(`from-${s}/new.txt`), "new");
       await doors.run("sync", `from-${s}/`, "--to", `${s}/club/`);
-      await doors.run("sync", `from-${b}/`, "--to", `${s}/club/`, "--keep");
+      await doors.run("sync", `from-${b}/`, "--to", `${s}/club/`, "--no-delete");
       assertEquals(await doors.status(`${s}/club/new.txt`, ada), 200);
       assertEquals(await doors.status(`${s}/club/a.txt`, ada), 401);
     },

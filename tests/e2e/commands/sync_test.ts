@@ -91,7 +91,7 @@ testOnRing(
     await sync(server);
     await putText(server, ".env", "left out: stays");
     await save(machine, { a: undefined, e: undefined });
-    assertEquals(await sync(server, "--keep"), "site: 0 put, 0 deleted, 3 unchanged\n");
+    assertEquals(await sync(server, "--no-delete"), "site: 0 put, 0 deleted, 3 unchanged\n");
     assertMatch(await sync(server), /deleted a\ndeleted e\/f\n/);
     assertEquals(await names(server), ".env b c d");
     await save(machine, { b: undefined, c: undefined });

@@ -56,7 +56,7 @@ testOnRing("secrets, links and files of version control stay where they are", as
   // Accents may be encoded in another way in a folder.
   a.save({ "u\u0308ber.txt": "1" });
   await eventually(async () => await getText(first, "\u00fcber.txt") === "1");
-  await using photos = await MirroredFolder.start(machine, "p", { server: first, flags: ["--from", "photos/"] });
+  await using photos = await MirroredFolder.start(machine, "p", { server: first, flags: ["--to", "photos/"] });
   await photos.gets({ "a.txt": "a photo" });
   photos.save({ "b.txt": "another" });
   await a.gets({ "photos/b.txt": "another", "u\u0308ber.txt": "1" });

@@ -30,7 +30,7 @@ testOnRing("what is saved in a folder comes to the others, and to the ring", asy
   const again = await machine.run(["mirror", "a", ...first.clientFlags]);
   assertMatch(again.stderr, /Another ring mirror uses "a"/);
   assertEquals([again.code, await a.stop(), await b.stop("SIGTERM")], [1, 0, 0]);
-  const other = await machine.run(["mirror", "a", "--from", "deep/", ...first.clientFlags]);
+  const other = await machine.run(["mirror", "a", "--to", "deep/", ...first.clientFlags]);
   assertMatch(other.stderr, /"a" is a mirror of \/: use another local folder for deep\//);
 });
 

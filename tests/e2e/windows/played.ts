@@ -99,7 +99,7 @@ async function deploy({ laptop, machine, linux }: Scene): Promise<void> {
   const [, saved = ""] = /in (.*)/.exec(await laptop.run(["ring", "get", "12:30.txt", "-o", "."])) ?? [];
   assertEquals([saved.startsWith("12_30~"), laptop.read(saved)], [true, "noon"]);
 
-  const watch = laptop.spawn(["ring", "sync", "site", "--watch", "--keep"]);
+  const watch = laptop.spawn(["ring", "sync", "site", "--watch", "--no-delete"]);
   await eventually(() => watch.output.includes("unchanged"), { withinMs });
   laptop.save({ "site/css/new.css": "new" });
   await eventually(async () => (await names()).includes("css/new.css"), { withinMs });
@@ -110,7 +110,7 @@ async function backUp({ laptop, machine, linux }: Scene): Promise<void> {
   const large = "0123456789".repeat(600_000);
   await Deno.writeTextFile(machine.path("large"), large);
   for (const name of ["old/large", "old/CON"]) await linux("put", "large", "--as", name);
-  for (const _ of [1, 2]) await laptop.run(["ring", "backup", "nights\\", "--keep", "2"]);
+  for (const _ of [1, 2]) await laptop.run(["ring", "backup", "nights\\", "--no-delete", "2"]);
   const nights = Array.from(Deno.readDirSync(laptop.path("nights")), ({ name }) => name);
   assertEquals(nights.length, 2);
   await laptop.run(["ring", "delete", "old\\", "--yes"]);

@@ -56,7 +56,7 @@ testWithoutSite("a move shows no private folder to a key or a visitor", async (o
 testWithoutSite("a status has only the mounted folders that its client may see", async (owner) => {
   const status = { ...await owner.context().status(), mounts: ["films/", "tax/"], later: "secret" };
   const chosen = chooseStatus(status, (folder) => folder === "films/");
-  assertEquals([chosen.mounts, "later" in chosen, chosen.changes], [["films/"], false, true]);
+  assertEquals([chosen.mounts, "later" in chosen, chosen.undoBytes], [["films/"], false, status.undoBytes]);
 });
 
 testWithoutSite("with a public address, a private source address gets no names", async (owner) => {

@@ -312,7 +312,7 @@ export class Family implements Disposable {
   /** Runs the mirror until it says that it is equal, or has had enough time. Returns its output. */
   async #runMirror(at: Place): Promise<string> {
     const [actor, end] = [this.#ownerAt(at), Date.now() + limitsMs.mirror];
-    const words = ["mirror", this.#options.laptop, "--from", mirrored, "--private"];
+    const words = ["mirror", this.#options.laptop, "--to", mirrored, "--private"];
     const running = actor.start(words);
     await waitUntil("the mirror rests", () => running.output.includes("equal with the ring") || Date.now() > end)
       .finally(() => running.interrupt());

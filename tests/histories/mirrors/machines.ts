@@ -100,7 +100,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
     [this.#ring, this.#transcript] = [ring, transcript];
     this.prefix = mirrors === "whole" ? "" : mirroredFolder;
     this.emptyFolders = new EmptyFolders(ring, this.prefix);
-    this.flags = ["--from", this.prefix || "/", ...mirrors === "private" ? ["--private"] : []];
+    this.flags = ["--to", this.prefix || "/", ...mirrors === "private" ? ["--private"] : []];
     this.all = machineNames.map((name) => new Machine(name, this));
     this.destroyed = new DestroyedContents(ring, this.all);
     this.#lastActions = new LastActions(this, this.all);

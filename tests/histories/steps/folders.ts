@@ -16,7 +16,7 @@ interface Deploy extends ByGuest {
   readonly changed: Readonly<Record<string, Content>>;
   /** The files that have the content of the ring. */
   readonly same: readonly string[];
-  /** `--keep` */
+  /** `--no-delete` */
   readonly keeps?: true;
   /** `--delete-private` */
   readonly deletesPrivate?: true;
@@ -73,7 +73,7 @@ function planDeploy({ id, to, changed, same, keeps, deletesPrivate }: Deploy & {
     for (const { path, content } of paths.values()) {
       actor.save(`site${id}/${path.slice(to.length)}`, content);
     }
-    const flags = keeps ? ["--keep"] : deletesPrivate ? ["--delete-private"] : [];
+    const flags = keeps ? ["--no-delete"] : deletesPrivate ? ["--delete-private"] : [];
     return ["sync", `site${id}/`, "--yes", ...to === (scene.model.privacy.site ?? "") ? [] : ["--to", to], ...flags];
   };
   const unchanged = names.filter((name) => !stored.some((write) => write.name === name));
@@ -164,7 +164,7 @@ export const download: StepKind<Route> = {
     if (writes.length === 0 || writes.some(({ name }) => name.endsWith("sub"))) return undefined;
     const run = async () => {
       const got = await actor.ring("get", place, "-o", `copy${id}/`);
-      return got.isOk ? await actor.ring("sync", `copy${id}/`, "--to", to, "--keep") : got;
+      return got.isOk ? await actor.ring("sync", `copy${id}/`, "--to", to, "--no-delete") : got;
     };
     const deployed = { to, same: writes.map(({ name }) => name) };
     return { writes, route: { place, to }, deployed, run, mayClose: "privateList" };
@@ -265,7 +265,7 @@ export const privateMirror: StepKind<{ readonly place: string; readonly leaf: st
       // The system dates the file by the real clock, which is behind: it would look older than an earlier purge.
       const date = new Date(Date.now() + 1000);
       Deno.utimeSync(folder + leaf, date, date);
-      const words = ["mirror", folder, ...parentOf(place) ? ["--private", "--from", place] : []];
+      const words = ["mirror", folder, ...parentOf(place) ? ["--private", "--to", place] : []];
       const running = actor.start(words);
       let hasEnded = false;
       const result = actor.finish(words, running).finally(() => hasEnded = true);

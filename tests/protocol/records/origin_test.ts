@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { commandId, commandTime } from "../../../lib/protocol/records/command_id.ts";
-import { encodeMore, originOf, shortenWhat, whatBytesMax } from "../../../lib/protocol/records/origin.ts";
+import { encodeMore } from "../../../lib/protocol/records/facts.ts";
+import { originOf, shortenWhat, whatBytesMax } from "../../../lib/protocol/records/origin.ts";
 import { moreBytesMax } from "../../../lib/ring/file_record.ts";
 import fc from "../../support/property.ts";
 import { anyText } from "../any_text.ts";

@@ -1,6 +1,5 @@
 import { assertEquals } from "@std/assert";
 import { checkIntervalDefaultMs } from "../../../lib/ring/membership/failure_detector.ts";
-import { messageLevel } from "../../../lib/ring/message.ts";
 import { envelope, inRing, last, type Server } from "../harness.ts";
 import { idOf, memberOf, type Name, nameOf } from "../sample.ts";
 
@@ -27,7 +26,7 @@ Deno.test("a CHECK is answered on its connection, without the list if both lists
   assertEquals(server.effects.map(({ type }) => type), ["reply"]);
   const { list, files } = check;
   const answer = { type: "CHECKED" as const, from: idOf("A"), to: idOf("B"), sequence: 7 };
-  const state = { list, files, wall: server.now.wall, level: messageLevel };
+  const state = { list, files, wall: server.now.wall };
   assertEquals(server.sent("CHECKED"), [{ ...answer, ...state }]);
 });
 

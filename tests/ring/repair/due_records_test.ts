@@ -225,7 +225,7 @@ Deno.test("the creator's report confirms a refused deploy, or ends it", () => {
   }
 });
 
-Deno.test("if the creator is of an older release, a list confirms its deploy within a moment", () => {
+Deno.test("if the creator tells no outcome, a list confirms its deploy within a moment", () => {
   const { server, stamp } = withRefusedDeploy();
   server.advance(confirmMs);
   page(server, "C", { records: [recordOf("www/c", "c", { stamp })] });

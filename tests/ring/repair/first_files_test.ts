@@ -8,7 +8,7 @@ import { idOf, memberOf, recordOf, stampAt } from "../sample.ts";
 import { known, page } from "./repair_harness.ts";
 import { claim, fetching, first, hasSite, inFirstRound, miss, pulled, receive, withSite } from "./site_harness.ts";
 
-Deno.test("the first round asks every member, and stores only first files, also from an older server", () => {
+Deno.test("the first round asks every member, and stores only first files", () => {
   const server = inFirstRound("B", "C");
   page(server, "C", { records: [known(server, "photo"), known(server, "www/a")] });
   assertEquals([hasSite(server), pulled(server)], [false, "www/"]);
@@ -99,7 +99,7 @@ Deno.test("the first round waits until a missed write is settled, if its folder 
   const server = withSite().forget();
   miss(server, recordOf("shop/b", "b"));
   server.step({ ...first, places: ["www/", "shop/"] });
-  assertEquals(server.node.expectsFirstFilesAt(server.now), false);
+  assertEquals(server.node.siteStateAt(server.now) === "comparing", false);
   server.advance(writeTimeoutMs - 1);
   assertEquals(server.sent("COMPARE").length, 0);
   server.advance(1);
@@ -110,9 +110,9 @@ Deno.test("the first round waits until a missed write is settled, if its folder 
 Deno.test("visitors wait for a repeated first round, but only for a moment", () => {
   const server = withSite();
   server.damaged("www/b");
-  assertEquals(server.node.expectsFirstFilesAt(server.now), true);
+  assertEquals(server.node.siteStateAt(server.now) === "comparing", true);
   server.advance(1500);
-  assertEquals(server.node.expectsFirstFilesAt(server.now), false);
+  assertEquals(server.node.siteStateAt(server.now) === "comparing", false);
 });
 
 Deno.test("a due file that cannot be fetched keeps no other file away, and comes with the pull of all files", () => {
@@ -186,7 +186,7 @@ Deno.test("a new server takes over from another new one which member has the fir
     server.step({ ...first, isNew: true });
     const { sequence } = last(server.sent("COMPARE", "C"));
     server.hear({ type: "PAGE", ...envelope("C"), sequence, records: [], firstFilesAt });
-    assertEquals(server.node.lacksFirstFiles, firstFilesAt.length > 0);
+    assertEquals(server.node.siteStateAt(server.now) === "lacking", firstFilesAt.length > 0);
   }
 });
 
@@ -196,7 +196,7 @@ Deno.test("a new server lacks the first files only when the last member that has
   const lacks = (["B", "C"] as const).map((name) => {
     server.answering.delete(name);
     server.learn(name, memberOf(name, { status: "left" }));
-    return server.node.lacksFirstFiles;
+    return server.node.siteStateAt(server.now) === "lacking";
   });
   assertEquals(lacks, [false, true]);
 });

@@ -1,6 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
 import { pageRecordsMax } from "../../../lib/ring/file_record.ts";
-import { messageLevel } from "../../../lib/ring/message.ts";
 import { bucketOf, Disk, inBuckets } from "../disk.ts";
 import { inRing, last, returning } from "../harness.ts";
 import { compare } from "./repair_harness.ts";
@@ -14,7 +13,7 @@ Deno.test("a COMPARE is answered with the records that differ, in the order of t
   for (const record of records) server.disk.add(record);
   compare(server, "B");
   const answer = { type: "PAGE" as const, from: idOf("A"), to: idOf("B"), sequence: 7 };
-  assertEquals(server.sent("PAGE"), [{ ...answer, records, level: messageLevel }]);
+  assertEquals(server.sent("PAGE"), [{ ...answer, records }]);
   assertEquals(server.effects.map(({ type }) => type), ["compare", "reply"]);
 });
 

@@ -1,7 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { smallFetchesMax } from "../../../lib/ring/replication/fetch_queues.ts";
 import { pageRecordsMax } from "../../../lib/ring/file_record.ts";
-import { messageLevel } from "../../../lib/ring/message.ts";
 import { pageTimeoutMs, pageTriesMax } from "../../../lib/ring/repair/pull.ts";
 import { restartMsMax } from "../../../lib/ring/repair/round.ts";
 import { envelope, last, returning } from "../harness.ts";
@@ -17,7 +16,7 @@ Deno.test("a joining server sends its own record and its digests to its predeces
   const member = memberOf("A", { incarnation: 2, ...joining });
   const { digests } = server.disk;
   const about = { sequence: 1, member, digests, after: "", bodies: true as const };
-  assertEquals(server.sent("COMPARE"), [{ ...compare, ...about, level: messageLevel }]);
+  assertEquals(server.sent("COMPARE"), [{ ...compare, ...about }]);
 });
 
 Deno.test("a joining server prefers a member that is alive to a nearer one that is not", () => {

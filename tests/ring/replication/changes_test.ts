@@ -3,7 +3,7 @@ import { changeName } from "../../../lib/ring/file_record.ts";
 import { findTimeoutMs } from "../../../lib/ring/replication/reads.ts";
 import { type Stamp, stampZero } from "../../../lib/ring/stamp.ts";
 import { envelope, epochMs, inRing, last, type Server } from "../harness.ts";
-import { circleOf, idOf, memberOf, putOf, sha256, stampAt } from "../sample.ts";
+import { circleOf, idOf, putOf, sha256, stampAt } from "../sample.ts";
 import { comeBack, everywhere, forward, report } from "./replication_harness.ts";
 
 const list = { sha256: sha256("the list"), size: 100 };
@@ -150,19 +150,4 @@ Deno.test("a claim of one name is answered only after a change that may contain 
   assertEquals(server.sent("FORWARD"), []);
   server.release("write");
   assertEquals(sentCommand(server).type, "FIND");
-});
-
-Deno.test("a change of many files is refused while a server of an older version is in the ring", () => {
-  const server = inRing("B");
-  server.hear({
-    type: "CHECK",
-    ...envelope("B"),
-    sequence: 1,
-    wall: server.now.wall,
-    list: server.list,
-    files: server.disk.digest,
-  });
-  const request = server.ask(change);
-  assertEquals(server.answerTo(request)?.status, 503);
-  assertEquals(server.member("B"), memberOf("B"));
 });

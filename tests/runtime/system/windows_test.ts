@@ -104,7 +104,7 @@ function textOf(element: XmlElement, name: string): string {
 Deno.test("a task runs its command unchanged, without a time limit, and on battery", () => {
   const task = {
     name: "ring-mirror",
-    words: ["C:/npm/ring.cmd", "mirror", "C:\\Jörg & Zoë\\", "--from", "a/"],
+    words: ["C:/npm/ring.cmd", "mirror", "C:\\Jörg & Zoë\\", "--to", "a/"],
     folder: "C:/Users",
     user: "PC\\Jörg",
     needs: "C:/Jörg & Zoë/state",
@@ -113,7 +113,7 @@ Deno.test("a task runs its command unchanged, without a time limit, and on batte
   assert(/^[\n -~]*$/.test(xml), "cmd and PowerShell save only ASCII in the same way");
   const names = ["Arguments", "WorkingDirectory", "ExecutionTimeLimit", "StopIfGoingOnBatteries"];
   assertEquals(names.map((name) => textOf(readXml(xml), name)), [
-    '/d /v:off /s /c "if exist "C:\\Jörg & Zoë\\state" C:\\npm\\ring.cmd mirror "C:\\Jörg & Zoë\\\\" --from a/"',
+    '/d /v:off /s /c "if exist "C:\\Jörg & Zoë\\state" C:\\npm\\ring.cmd mirror "C:\\Jörg & Zoë\\\\" --to a/"',
     "C:\\Users",
     "PT0S",
     "false",

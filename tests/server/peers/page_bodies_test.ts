@@ -91,7 +91,7 @@ for (const { who, compare, page } of others) {
   });
 }
 
-Deno.test("a page is sent without bodies to an older server", () => {
+Deno.test("a page is sent without bodies to a server that has not asked for them", () => {
   const { bodies: _, ...compare } = compareOf();
   assertEquals(answer(compare).body, undefined);
 });

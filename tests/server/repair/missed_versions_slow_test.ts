@@ -170,7 +170,7 @@ Deno.test({
       driver: {
         writes: { finishSteps: () => Promise.resolve() },
         freshness: { isCurrent: true },
-        node: { allServersKeepFacts: true, circle: [memberOf("A"), { ...memberOf("B"), address }] },
+        node: { circle: [memberOf("A"), { ...memberOf("B"), address }] },
         read: (read) => read(store),
       },
       dialler: {
@@ -221,7 +221,7 @@ Deno.test({
         driver: {
           writes: { finishSteps: () => Promise.resolve() },
           freshness: { isCurrent: true },
-          node: { allServersKeepFacts: true, circle: [memberOf("A"), { ...memberOf("B"), address }] },
+          node: { circle: [memberOf("A"), { ...memberOf("B"), address }] },
           read: (read) => read(store),
         },
         dialler: new Dialler(),
@@ -240,7 +240,7 @@ Deno.test({
 Deno.test("a server that is alive before the other one still fetches the versions of that one", async () => {
   using clock = new TestClock();
   const store = new MemoryStore(randomId());
-  const node = { allServersKeepFacts: true, circle: [memberOf("A")] };
+  const node = { circle: [memberOf("A")] };
   let looks = 0;
   const versions = new MissedVersions({
     store,

@@ -154,7 +154,7 @@ testWithoutSite("a download from a private ring stays private", async (owner) =>
   });
 }, { web: { isPrivate: true } });
 
-Deno.test("the list of an older server tells nothing about readers", () => {
+Deno.test("a list without readers tells nothing about them", () => {
   const readers = new ReaderMap();
   readers.add("", { type: "LIST", status: 200, files: [] });
   assert(!readers.isKnown);

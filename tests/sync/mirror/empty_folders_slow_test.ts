@@ -38,8 +38,8 @@ function untilTree(owner: Owner, folder: string, expected: readonly string[]) {
 testWithoutSite("running mirrors make, empty, rename, replace and delete folders", async (owner) => {
   owner.save({ "a/inbox/scan.pdf": "1", "a/old/x.txt": "2", "a/keep.txt": "3", "a/more.txt": "4" });
   makeFolders(owner, "a/empty/inner", "a/becomes-file", "a/parent/child");
-  await using _a = await owner.mirror("~/a --private --from docs/");
-  await using _b = await owner.mirror("~/b --private --from docs/");
+  await using _a = await owner.mirror("~/a --private --to docs/");
+  await using _b = await owner.mirror("~/b --private --to docs/");
   assertEquals(treeOf(owner.path("b")), treeOf(owner.path("a")));
   using inbox = Deno.openSync(owner.path("b/inbox"));
   Deno.renameSync(owner.path("a/inbox/scan.pdf"), owner.path("a/scan.pdf"));
@@ -87,17 +87,17 @@ testWithoutSite("a laptop can have only some folders, and get the others later",
   const all = { "a/work/plan.txt": "1", "a/videos/film.mp4": "2", "a/top.txt": "3" };
   owner.save({ ...all, "b/.ringignore": "/*\n!/work/\n" });
   makeFolders(owner, "a/videos/empty", "a/work/empty");
-  await owner.mirrorOnce("~/a --private --from docs/");
+  await owner.mirrorOnce("~/a --private --to docs/");
   const mirror = async (rules: string) => {
     owner.save({ "b/.ringignore": rules });
-    await owner.mirrorOnce("~/b --private --from docs/");
+    await owner.mirrorOnce("~/b --private --to docs/");
     return treeOf(owner.path("b"));
   };
   const work = ["work/", "work/empty/", "work/plan.txt"];
   assertEquals(await mirror("/*\n!/work/\n"), work);
   owner.save({ "a/work/2026/b.txt": "4", "c/.ringignore": "/*\n!/work/\n/work/*\n!/work/2026/\n" });
-  await owner.mirrorOnce("~/a --private --from docs/");
-  await owner.mirrorOnce("~/c --private --from docs/");
+  await owner.mirrorOnce("~/a --private --to docs/");
+  await owner.mirrorOnce("~/c --private --to docs/");
   assertEquals(treeOf(owner.path("c")), ["work/", "work/2026/", "work/2026/b.txt"]);
   work.splice(1, 0, "work/2026/", "work/2026/b.txt");
   assertEquals(await mirror(""), treeOf(owner.path("a")));
@@ -120,7 +120,7 @@ testWithoutSite("no name of a folder is sent that is left out or private", async
   await owner.run("get payroll/ -o ~/a/copy");
   owner.save({ "a/copy/secret.txt": undefined });
   makeFolders(owner, "a/copy/dismissals");
-  await owner.mirrorOnce("~/a --from site/");
+  await owner.mirrorOnce("~/a --to site/");
   assertEquals(await markersOf(owner), ["payroll", "site/shown"]);
 });
 

@@ -145,7 +145,7 @@ const followings = [
 
 for (const [change, meanwhile, expected] of followings) {
   testWithoutSite(`a folder that was renamed offline gets ${change}, and is renamed elsewhere`, async (owner) => {
-    await using mirrors = await PlayedMirrors.start(owner, ["--from", "docs/", "--private"]);
+    await using mirrors = await PlayedMirrors.start(owner, ["--to", "docs/", "--private"]);
     type(owner, "save tax/1; save tax/in/2; save tax/in/3; save other");
     await mirrors.pass(1000);
     const findPlace = await share(owner, "docs/tax/");

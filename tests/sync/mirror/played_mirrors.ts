@@ -21,7 +21,7 @@ export class PlayedMirrors implements MirroredRing, AsyncDisposable {
   }
 
   /** Starts both mirrors, and waits until they are equal with the owner's ring. */
-  static async start(owner: Owner, flags: readonly string[] = ["--from", "/"]): Promise<PlayedMirrors> {
+  static async start(owner: Owner, flags: readonly string[] = ["--to", "/"]): Promise<PlayedMirrors> {
     await using stack = new AsyncDisposableStack();
     stack.use(MirrorProcess.intercept());
     const mirrors = new PlayedMirrors(owner, flags);

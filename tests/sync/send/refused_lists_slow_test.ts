@@ -80,7 +80,7 @@ Deno.test("a change skips files that the server refuses, and says why", async ()
   assertEquals(ring.made, [["b"]]);
 });
 
-Deno.test("if a server of an older version names no file, they are changed one by one", async () => {
+Deno.test("if a refusal names no file, they are changed one by one", async () => {
   const ring = new FakeRing(() => new RingError("conflict", "There is a folder"));
   assertEquals(await deleteAll(ring, ["a", "b"]), ["a is refused alone", "b is refused alone"]);
   assertEquals(ring.made, []);

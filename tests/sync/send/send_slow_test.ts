@@ -10,8 +10,8 @@ import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { clientOf, portOf, secretKey, startS3Ring } from "../../web/s3/s3_ring.ts";
 import { Wire } from "../wire.ts";
 
-/** The rings. The status of an older server tells that it knows neither lists nor packs. */
-type Kind = "ring" | "key" | "bucket" | "older";
+/** Where the steps are sent, or by whom. */
+type Kind = "ring" | "key" | "bucket";
 
 /** A folder of the ring with the files `old` and `other`, whose contents are their names. */
 interface Scene {
@@ -41,42 +41,42 @@ const rows: readonly Row[] = [
     what: "a save",
     mode: "together",
     steps: ({ upload, old }) => [{ ...upload("old"), replaces: old.stamp }],
-    messages: { ring: "PUT", key: "PUT", bucket: "PUT", older: "PUT" },
+    messages: { ring: "PUT", key: "PUT", bucket: "PUT" },
     files: "old=new other=other",
   },
   {
     what: "files by themselves",
     mode: "alone",
     steps: ({ upload }) => [upload("a"), upload("b")],
-    messages: { ring: "PUT PUT", key: "PUT PUT", bucket: "PUT PUT", older: "PUT PUT" },
+    messages: { ring: "PUT PUT", key: "PUT PUT", bucket: "PUT PUT" },
     files: "a=new b=new old=old other=other",
   },
   {
     what: "a deploy",
     mode: "whole",
     steps: ({ upload, old }) => [upload("a"), upload("b"), deletionOf(old)],
-    messages: { ring: "CHANGE PACK", key: "CHANGE PACK", bucket: "DELETE PUT PUT", older: "DELETE PUT PUT" },
+    messages: { ring: "CHANGE PACK", key: "CHANGE PACK", bucket: "DELETE PUT PUT" },
     files: "a=new b=new other=other",
   },
   {
     what: "a deploy of one file",
     mode: "whole",
     steps: ({ upload }) => [upload("a")],
-    messages: { ring: "CHANGE STAGE", key: "CHANGE STAGE", bucket: "PUT", older: "PUT" },
+    messages: { ring: "CHANGE STAGE", key: "CHANGE STAGE", bucket: "PUT" },
     files: "a=new old=old other=other",
   },
   {
     what: "deletions",
     mode: "together",
     steps: ({ old, other }) => [deletionOf(old), deletionOf(other)],
-    messages: { ring: "CHANGE", key: "CHANGE", bucket: "DELETE DELETE", older: "DELETE DELETE" },
+    messages: { ring: "CHANGE", key: "CHANGE", bucket: "DELETE DELETE" },
     files: "",
   },
   {
     what: "a change beside one whose condition is not met",
     mode: "together",
     steps: ({ upload, other }) => [{ ...upload("old"), replaces: "" }, deletionOf(other)],
-    messages: { ring: "CHANGE CHANGE STAGE", key: "CHANGE CHANGE STAGE", bucket: "DELETE PUT", older: "DELETE PUT" },
+    messages: { ring: "CHANGE CHANGE STAGE", key: "CHANGE CHANGE STAGE", bucket: "DELETE PUT" },
     files: "old=old",
     failed: 1,
   },
@@ -86,7 +86,7 @@ const rows: readonly Row[] = [
     steps: (
       { upload, old },
     ) => [upload("a"), { ...upload("b"), expected: { sha256: old.sha256, isUnchanged: () => false } }],
-    messages: { ring: "CHANGE PACK", key: "CHANGE PACK", bucket: "PUT", older: "PUT" },
+    messages: { ring: "CHANGE PACK", key: "CHANGE PACK", bucket: "PUT" },
     files: "a=new old=old other=other",
     failed: 1,
   },
@@ -94,7 +94,7 @@ const rows: readonly Row[] = [
     what: "a move",
     mode: "together",
     steps: ({ folder, old }) => [{ type: "move", name: `${folder}a`, from: old, more: "{}" }],
-    messages: { ring: "CHANGE", bucket: moveAlone, older: moveAlone },
+    messages: { ring: "CHANGE", bucket: moveAlone },
     files: "a=old other=other",
   },
   {
@@ -108,7 +108,7 @@ const rows: readonly Row[] = [
     what: "the same without lists, which changes nothing",
     mode: "together",
     steps: ({ upload, old }) => [{ ...upload("a"), old: deletionOf(old) }],
-    messages: { bucket: "", older: "" },
+    messages: { bucket: "" },
     files: "old=old other=other",
     failed: 1,
   },
@@ -123,7 +123,7 @@ const rows: readonly Row[] = [
     what: "a restore",
     mode: "together",
     steps: ({ old }) => [{ type: "restore", name: old.name, version: old, replaces: old.stamp }],
-    messages: { ring: "CHANGE", older: "RESTORE" },
+    messages: { ring: "CHANGE" },
     files: "old=old other=other",
   },
 ];
@@ -132,9 +132,7 @@ async function checkRows(owner: Owner, kind: Kind): Promise<void> {
   owner.save({ new: "new" });
   const context = owner.context();
   using _ = context.keepConnection();
-  const newer = await context.status();
-  const { changes: _changes, packs: _packs, ...older } = newer;
-  const status = kind === "older" ? older : newer;
+  const status = await context.status();
   for (const [index, { what, mode, steps, messages, files, failed = 0 }] of rows.entries()) {
     if (messages[kind] === undefined) continue;
     const folder = `films/${index}/`;
@@ -168,8 +166,6 @@ async function checkRows(owner: Owner, kind: Kind): Promise<void> {
 }
 
 testWithoutSite("send: all kinds of steps in a ring", (owner) => checkRows(owner, "ring"));
-
-testWithoutSite("send: all kinds of steps with an older server", (owner) => checkRows(owner, "older"));
 
 testWithoutSite("send: all kinds of steps with a key", async (owner) => {
   owner.logIn(await owner.addKey({ name: "ci", write: ["films/"], read: [] }));

@@ -6,7 +6,7 @@ import { hash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { RingClient } from "../../../lib/client/client.ts";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
-import { encodeMore } from "../../../lib/protocol/records/origin.ts";
+import { encodeMore } from "../../../lib/protocol/records/facts.ts";
 import type { RecordWrite } from "../../../lib/ring/step.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { freePort } from "../../support/free_port.ts";

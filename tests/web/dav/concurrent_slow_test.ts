@@ -103,16 +103,16 @@ const writes = fc.array(
   { maxLength: 8 },
 );
 
-/** Whether the ring can change many files at one moment. It cannot while it has a server of an older version. */
+/** Whether the ring can change many files at one moment. It cannot in a bucket. */
 const ways = [[true, "at one moment"], [false, "file by file"]] as const;
 
-for (const [allServersKeepFacts, way] of ways) {
+for (const [isAtomic, way] of ways) {
   testWithNet(`a MOVE of a folder ${way} loses nothing that others write meanwhile`, async () => {
     await fc.assert(
       fc.asyncProperty(writes, fc.boolean(), async (writes, mayReplace) => {
         await using site = await openSite({}, { "old/a": "a", "old/b": "b", "old/c/d": "d" });
         const { backend } = site;
-        backend.allServersKeepFacts = allServersKeepFacts;
+        backend.hasBuckets = !isAtomic;
         /** By path: the last text, and when it was written. */
         const last = new Map<string, { readonly text: string; readonly at: number }>();
         let requests = 0;
@@ -136,7 +136,7 @@ for (const [allServersKeepFacts, way] of ways) {
           const found = await Promise.all(places);
           assert(found.includes(text) || isReplaced, `${path}: ${text} is gone, there is ${found}`);
         }
-        if (!allServersKeepFacts) return;
+        if (!isAtomic) return;
         // Either all files have moved, or none.
         const files = await backend.list({ prefix: "", limit: 100 }) ?? [];
         const contents = files.filter(({ name }) => !isInternalFile(name)).map(({ sha256 }) => sha256);
@@ -151,14 +151,14 @@ for (const [allServersKeepFacts, way] of ways) {
   });
 }
 
-for (const [allServersKeepFacts, way] of ways) {
+for (const [isAtomic, way] of ways) {
   testWithNet(`a MOVE of a file ${way} loses nothing that others write meanwhile`, async () => {
     const moments = [1, 2, 3, 4];
     for (const Overwrite of ["T", "F"]) {
       for (const [sourceAt, targetAt] of moments.flatMap((a) => moments.map((b) => [a, b] as const))) {
         await using site = await openSite({}, { "a": "first", "_ring/properties/a": "[]" });
         const { backend } = site;
-        backend.allServersKeepFacts = allServersKeepFacts;
+        backend.hasBuckets = !isAtomic;
         let requests = 0;
         let [source, target] = ["first", ""];
         beforeEach(backend, ({ type, item }) => {
@@ -195,7 +195,7 @@ testWithNet("a repeated MOVE does not replace what others have put, unless it ma
   for (let requests = 0; requests < 12; requests++) {
     await using site = await openSite({}, { "old/a": "a", "old/b": "b" });
     const { backend } = site;
-    backend.allServersKeepFacts = false;
+    backend.hasBuckets = true;
     const request = backend.request.bind(backend);
     let left = requests;
     backend.request = (ask) =>
@@ -215,8 +215,7 @@ testWithNet("a MOVE of a folder that fails can be repeated, and loses nothing", 
   for (const Overwrite of ["T", "F"]) {
     for (let requests = 0; requests < 24; requests++) {
       await using site = await openSite({}, Object.fromEntries(names.map((name) => [`old/${name}`, name])));
-      // Tests both cases: the server of an older version leaves the ring before the MOVE is repeated, or it stays.
-      site.backend.allServersKeepFacts = false;
+      site.backend.hasBuckets = true;
       const request = site.backend.request.bind(site.backend);
       let left = requests;
       site.backend.request = (ask) =>
@@ -227,7 +226,6 @@ testWithNet("a MOVE of a folder that fails can be repeated, and loses nothing", 
       };
       const first = await move();
       site.backend.request = request;
-      site.backend.allServersKeepFacts = requests % 2 === 0;
       if (first !== 201) assertEquals(await move(), 201, `after ${requests} requests`);
       for (const name of names) assertEquals((await site.ask(`/new/${name}`)).text, name);
       assertEquals((await site.ask("/old/")).status, 404);

@@ -26,8 +26,8 @@ Deno.test("a MOVE of a folder that fails loses nothing, and can be repeated", as
     fc.asyncProperty(names, break_, async (names, breaks) => {
       const backend = new FailingBackend();
       for (const name of names) backend.put(`old/${name}`, name);
-      // With a server of an older version, a MOVE copies the files one by one.
-      backend.allServersKeepFacts = false;
+      // In a bucket, a MOVE copies the files one by one.
+      backend.hasBuckets = true;
       const resources = new Resources(backend);
       const copying = { from: "old", to: "new", isMove: true, isDeep: true, replaces: undefined };
       const move = async (): Promise<void> => {

@@ -139,7 +139,7 @@ for (const verb of ["undo", "restore / --at"]) {
       assertEquals([exitCode, await owner.names()], [0, ["index.html"]], output);
       return await owner.send({ target: `/${name}` });
     };
-    assertEquals(await statusAfter("sync ~/site/ --keep", deployed), 200);
+    assertEquals(await statusAfter("sync ~/site/ --no-delete", deployed), 200);
     assertEquals(await statusAfter(`put ~/${mistake}`, mistake), 404);
   });
 }

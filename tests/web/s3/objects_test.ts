@@ -347,17 +347,6 @@ testWithNet("WebDAV copies an object with its metadata", async () => {
   assertEquals([copy.header("etag"), copy.header("x-amz-meta-color")], [...[put.header("etag"), "blue"]]);
 });
 
-testWithNet("nothing is stored while an older server would lose its metadata", async () => {
-  await using site = await openSite({}, { "b01/a": "here" });
-  site.backend.allServersKeepFacts = false;
-  const s3 = s3Client(site.port, { secretKey: "any" });
-  for (const headers of [{}, { "x-amz-copy-source": "b01/a" }]) {
-    const put = await s3({ method: "PUT", target: "/b01/b", headers, body: "" });
-    assertEquals([put.status, textsIn(put, "Code")], [503, ["ServiceUnavailable"]]);
-  }
-  assertEquals((await s3("/b01/a")).text, "here");
-});
-
 testWithNet("the ring's own files are in no bucket", async () => {
   const own = "_ring/certificates/example.com";
   for (const secret of [undefined, new Secret(secretKey)]) {

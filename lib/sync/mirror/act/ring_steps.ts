@@ -20,12 +20,12 @@ export type SentSteps = ReadonlyMap<Step, readonly RingStep[]>;
 /** Makes the steps for `send`. Moved files come first, and deletions last. */
 export async function stepsToSend(
   steps: readonly RingStep[],
-  { contents, kept, ...parts }: Pick<MirrorParts, "remote" | "tree" | "ring" | "state" | "hasKey"> & {
+  { contents, kept, ...parts }: Pick<MirrorParts, "remote" | "tree" | "ring" | "state"> & {
     readonly contents: Contents;
     readonly kept: KeptContents;
   },
 ): Promise<SentSteps> {
-  const { ring, hasKey } = parts;
+  const { ring } = parts;
   const puts = steps.filter((step) => step.type === "put");
   const removals = new Map(steps.flatMap((step) => step.type === "remove" ? [[step.name, step]] : []));
   const folders = new FolderIdentities(parts);
@@ -61,8 +61,7 @@ export async function stepsToSend(
       ...(removal &&
         { old: { ...deletionFor(removal, folders.factsOfMove({ from: removal.name, to: put.name })), isMoved: true } }),
     };
-    // Older servers accept only contents that a client with a key has sent.
-    const isSent = hasKey || ring.lacking.has(put.from ?? "");
+    const isSent = ring.lacking.has(put.from ?? "");
     const step: Step = source !== undefined && (!isSent || put.successor !== undefined)
       ? { type: "copy", ...base, content: { ...fields, sha256, size: upload.size } }
       : {

@@ -13,7 +13,7 @@ import { mayCloseIn, ownerOnlyMode, setgidBit } from "../../folder/owner_only.ts
 import type { FileFacts } from "../note/state.ts";
 import { type DiskTraits, factsOf, internalFolder, type LocalTree, withExecutableBits } from "../notice/local_tree.ts";
 
-/** Older releases do not start if `.ring/tmp` has a folder. */
+/** The folder for new folders. `.ring/tmp` has only files. */
 const stagingFolder = `${internalFolder}/new`;
 
 /** A small file of the ring. */

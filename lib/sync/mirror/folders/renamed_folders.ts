@@ -95,7 +95,7 @@ export class RenamedFolders {
     const deletion = ring.changed.get(move.from);
     if (deletion === undefined) return false;
     const removes = factOf(deletion, "removes");
-    // Older mirrors and S3 do not say whether the folder is gone. Mirrors mark a folder that stays.
+    // Without `removes`, as from S3, a deletion does not say whether the folder is gone. Mirrors mark a folder that stays.
     const isGone = removes === undefined
       ? !state.findFolder(renaming.from)?.stamp
       : removes > 0 && removes <= depthOf(ring.nameInRing(`${renaming.from}/`));

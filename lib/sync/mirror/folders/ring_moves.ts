@@ -1,6 +1,6 @@
 /**
  * Finds out which folders the ring may have renamed. The tombstone of a moved file has its new name
- * (`lib/protocol/records/move.ts`). Equal contents count only where no move is recorded: S3 and older releases record
+ * (`lib/protocol/records/move.ts`). Equal contents count only where no move is recorded: S3 records
  * none, and a key does not get those that lead out of the folders that it may write.
  */
 import { basename } from "node:path";

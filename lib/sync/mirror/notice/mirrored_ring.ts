@@ -332,9 +332,8 @@ export class MirroredRing {
     // The digest alone does not prove it: it returns to an earlier value if a file was added, deleted, and its
     // tombstone dropped.
     const isKnown = digest === this.#state.fact("digest") && this.#changed.size + this.#lacking.size === 0;
-    // An older server that lacks files sends the digest of the others.
     if (!isKnown || status.compared !== undefined || status.isPartial) await this.#compareAll(client, status);
-    // An older server does not report markers, and an older mirror has not read them: the digest does not tell.
+    // A stored state may have the digest, but not the markers.
     if (!dryRun) await this.#compareMarkers(client, status);
     this.#digest = digest;
     this.#isCompared = true;
@@ -525,7 +524,7 @@ function wasDeleted(
   { stamp, status }: { stamp: Stamp; status: StatusAnswer },
 ): newest is FileRecord {
   if (newest === undefined || newest.stamp < stamp) return false;
-  // Older releases do not tell which tombstones they have dropped.
+  // A key is not told which tombstones were dropped.
   const { completeness } = status;
   return newest.deleted === true || (completeness ? newest.stamp <= completeness.collectedUpTo : isWhole(status));
 }

@@ -67,7 +67,7 @@ export async function findPurge(client: RingClient, name: string): Promise<FileR
  */
 export async function hasDroppedRecords(client: RingClient, prefix: string): Promise<boolean> {
   if ((await client.status()).completeness?.collectedUpTo !== stampZero) return true;
-  // The GC of an older release has left no stamp, but the marks of its purges.
+  // A store may have no stamp of an early GC, but it has the marks of its purges.
   return !(await ifAllowed(() => client.list(purgedFolder + prefix).next()))?.done;
 }
 

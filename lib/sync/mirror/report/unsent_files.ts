@@ -124,7 +124,7 @@ export class UnsentFiles {
     this.#parts.state.noteFact("hidden", places.length === 0 ? "" : JSON.stringify(places));
   }
 
-  /** The checked lines. Those of a first start are not new, nor are those that an older release has applied. */
+  /** The checked lines. Those of a first start are not new, nor are those of a state that has not noted any. */
   #readChecked(): readonly string[] {
     const { state, selection } = this.#parts;
     const noted = state.fact("checked");

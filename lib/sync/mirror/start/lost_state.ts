@@ -25,7 +25,7 @@ const returnMs = 1000;
 
 /**
  * The pauses before a report that the folder is gone, in milliseconds: the first one, one after a failure, and a
- * repeated one. A server of an older release removes that fact from the list.
+ * repeated one.
  */
 const reportMs = { first: 2000, retry: 30_000, again: 3_600_000 };
 

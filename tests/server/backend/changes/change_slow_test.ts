@@ -243,8 +243,6 @@ Deno.test({
     const clients = await Promise.all([0, 1, 2].map((server) => connect(ring, server)));
     const [writer] = clients;
     assert(writer !== undefined);
-    // At once: the servers have told each other their versions when they joined.
-    for (const client of clients) assertEquals((await client.status()).packs, true);
     const texts = Array.from({ length: packedFilesMax }, (_, i) => `${i}`.repeat(i));
     const files = texts.map((text, i) => ({ name: `${i}.txt`, body: new TextEncoder().encode(text) }));
     const latin = { name: "latin.html", body: new Uint8Array([0xe9, 0x20, 0xe8]) };

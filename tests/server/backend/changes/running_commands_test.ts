@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { withFacts } from "../../../../lib/protocol/records/facts.ts";
 import { stampZero } from "../../../../lib/ring/stamp.ts";
-import { olderServerMs, RunningCommands, silentMs } from "../../../../lib/server/backend/changes/running_commands.ts";
+import { RunningCommands, silentMs } from "../../../../lib/server/backend/changes/running_commands.ts";
 import { inline } from "../../../storage/sample.ts";
 
 const command = "0000000001";
@@ -73,7 +73,7 @@ Deno.test("the command of a silent server runs, except while that server is dead
   const pair = new Pair();
   for (const link of ["silent", "dead", "up"] as const) {
     pair.link = link;
-    assertEquals(await pair.runsAfter(olderServerMs), link !== "dead");
+    assertEquals(await pair.runsAfter(30 * silentMs), link !== "dead");
   }
 });
 
@@ -84,10 +84,4 @@ Deno.test("a server asks for the commands after its start, until it has an answe
   await pair.runsAfter(0);
   pair.link = "up";
   assertEquals(await pair.runsAfter(silentMs), true);
-});
-
-Deno.test("the command of an older server runs for some minutes after its last file", async () => {
-  const pair = new Pair();
-  pair.link = "older";
-  assertEquals([await pair.runsAfter(olderServerMs / 2), await pair.runsAfter(olderServerMs / 2)], [true, false]);
 });

@@ -1,5 +1,5 @@
 /** Rings with servers that only connect out. */
-import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../../../lib/client/client.ts";
 import { connectToFirst } from "../../../../lib/client/first_answer.ts";
 import { RingError } from "../../../../lib/client/ring_error.ts";
@@ -7,7 +7,6 @@ import { entranceOf } from "../../../../lib/protocol/wire/entrances.ts";
 import { Secret } from "../../../../lib/protocol/wire/secret.ts";
 import { hideAddress, isHidden } from "../../../../lib/ring/address.ts";
 import { probe } from "../../../../lib/server/peers/nat/probe.ts";
-import { refuseOlderNewcomer } from "../../../../lib/server/peers/nat/older_releases/hidden_servers.ts";
 import { ServerError } from "../../../../lib/server/options.ts";
 import { Dialler } from "../../../../lib/server/peers/dialler.ts";
 import { startServer } from "../../../../lib/server/server.ts";
@@ -134,31 +133,6 @@ Deno.test({
     await assertRejects(() => startServer(options), ServerError, "needs a secret");
     assertEquals([await isHiddenWith({ advertise: ip }), await isHiddenWith({})], [false, false]);
   },
-});
-
-Deno.test("a newcomer of an older version is refused only by a ring with hidden servers", async () => {
-  const [id, address] = ["a".repeat(32), "10.0.0.2:4043"];
-  const insert = { type: "INSERT", from: "b".repeat(32), incarnation: 1, address, position: "" } as const;
-  const refusalOf = async (member: string, status: { lines?: true }) => {
-    const members = [{ id, incarnation: 1, status: "alive", address: member, position: "00" } as const];
-    const answer = {
-      type: "STATUS",
-      status: 200,
-      version: "0",
-      id,
-      address,
-      members,
-      files: 0,
-      bytes: 0,
-      digest: "",
-    } as const;
-    const dialler = { ask: () => Promise.resolve({ ...answer, ...status }) };
-    return (await refuseOlderNewcomer(insert, { self: id, members, dialler }))?.error;
-  };
-  const hidden = hideAddress("192.168.1.10:4043", id);
-  assertMatch(await refusalOf(hidden, {}) ?? "", /10\.0\.0\.2:4043 runs ring 0\.1\.0, .* upgrade it/);
-  assertEquals(await refusalOf(hidden, { lines: true }), undefined);
-  assertEquals(await refusalOf("10.0.0.1:4043", {}), undefined);
 });
 
 testWithNet("a server whose first join has failed tries again, and starts no ring of its own", async () => {
