@@ -37,6 +37,7 @@ const exitCodes: Readonly<Record<RingError["kind"] | ServerError["kind"], ExitCo
   address: exitCode.failed,
   store: exitCode.failed,
   cloned: exitCode.failed,
+  tooOld: exitCode.failed,
   disk: exitCode.failed,
   tls: exitCode.failed,
 };

@@ -222,6 +222,7 @@ await loadPart({
   "tests/server/peers/bodies/known_bytes_test.ts": () => import("../server/peers/bodies/known_bytes_test.ts"),
   "tests/server/peers/bodies/partial_bodies_test.ts": () => import("../server/peers/bodies/partial_bodies_test.ts"),
   "tests/server/peers/find_gone_test.ts": () => import("../server/peers/find_gone_test.ts"),
+  "tests/server/peers/gate_test.ts": () => import("../server/peers/gate_test.ts"),
   "tests/server/peers/nat/later_probe_test.ts": () => import("../server/peers/nat/later_probe_test.ts"),
   "tests/server/peers/nat/switchboard_test.ts": () => import("../server/peers/nat/switchboard_test.ts"),
   "tests/server/peers/own_address_test.ts": () => import("../server/peers/own_address_test.ts"),

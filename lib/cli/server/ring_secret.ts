@@ -53,6 +53,8 @@ const log = logger("server");
 export type RingSecret =
   & Partial<Pick<ServerOptions, "ip" | "advertise" | "follow">>
   & Required<Pick<ServerOptions, "secretIn">>
+  /** The secret, unless the server will make one, or needs none. */
+  & { readonly chosen: Secret | undefined }
   /** Present if the server has data, and is told to join a ring. */
   & { readonly joining?: Joining }
   /** Present if the server has data, and its invitation has ended. */
@@ -146,6 +148,7 @@ export async function findRingSecret(
   let isOpened = false;
   return {
     ...where,
+    chosen,
     ...((via !== undefined || (where.ip !== undefined && mayMove(command, where.ip))) &&
       { follow: { ...optional("via", via), onMove: (ip: string) => trial.add({ ip }) } }),
     // A service has its first invitation for years. That machine may be somebody else's by now.

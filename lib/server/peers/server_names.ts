@@ -11,6 +11,7 @@
  * The names are saved in `server-names.json` in the data folder: in a ring of two, no other server knows that of a dead one.
  */
 import metadata from "../../../deno.json" with { type: "json" };
+import { optional } from "../../protocol/field.ts";
 import type { ListedMember } from "../../protocol/requests.ts";
 import { parseFields } from "../../protocol/wire/frame.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
@@ -39,6 +40,8 @@ export interface ServerNamesOptions {
   readonly dialler: Pick<Dialler, "ask">;
   /** All members, including those that are down. */
   readonly members: () => readonly Member[];
+  /** The gate also remembers this over a restart, and without a name. */
+  readonly versionIfTooOld: (id: MemberId) => string | undefined;
 }
 
 /** The name of another server. */
@@ -74,11 +77,12 @@ export class ServerNames implements Job {
   /** Adds its name and its version to a member, as far as they are known. */
   withName(member: ListedMember): ListedMember {
     const { self, name: own } = this.#options;
-    if (own === undefined) return member;
+    const tooOld = optional("version", this.#options.versionIfTooOld(member.id));
+    if (own === undefined) return { ...member, ...tooOld };
     const { name, version } = member.id === self
       ? { name: own, version: metadata.version }
       : this.#known.get(member.id) ?? {};
-    return { ...member, ...(name !== undefined && { name }), ...(version !== undefined && { version }) };
+    return { ...member, ...optional("name", name), ...optional("version", version), ...tooOld };
   }
 
   /** Adds the address of its web UI to another member, if that has an origin of its own. */

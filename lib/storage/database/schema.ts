@@ -390,7 +390,8 @@ export class ServerTable {
   }
 }
 
-function memberOf(row: Row): Member {
+/** Reads a row of the table `members`, which is the same in all formats. */
+export function memberOf(row: Row): Member {
   const text = textOf(row, "status");
   const status = memberStatuses.find((status) => status === text);
   if (status === undefined) {

@@ -33,10 +33,11 @@ esac
 
 /** A machine on which a server runs as a service. */
 class ServiceMachine implements AsyncDisposable {
-  readonly #env: Readonly<Record<string, string>>;
+  /** The variables with which a command finds the fake `systemctl`. */
+  readonly env: Readonly<Record<string, string>>;
 
   private constructor(readonly machine: Machine) {
-    this.#env = { PATH: `${machine.path("bin")}:${Deno.env.get("PATH")}` };
+    this.env = { PATH: `${machine.path("bin")}:${Deno.env.get("PATH")}` };
   }
 
   static async start(machine: Machine, program: string): Promise<ServiceMachine> {
@@ -60,7 +61,7 @@ class ServiceMachine implements AsyncDisposable {
     const flags = words.map((word) => word.startsWith("--allow-net") ? "--allow-net" : word);
     return await machine.run(["upgrade", "new", ...args], {
       program: [deno, run, "--allow-run", ...flags],
-      env: this.#env,
+      env: this.env,
     });
   }
 
@@ -165,9 +166,8 @@ testOnMachine("ring upgrade suggests sudo if it cannot read the data", async (ma
 }, needsProgram("setpriv"));
 
 testOnMachine("ring upgrade restores the old data if the new program fails", async (machine) => {
-  // Format 6, which the released program cannot read after this version has converted it.
-  await unpackProgram(machine, "10f4301");
-  await unpackData(machine, "10f4301");
+  await unpackProgram(machine, "bd75c9a2");
+  await unpackData(machine, "bd75c9a2");
   const old = programOf(programIn(machine));
   await using service = await ServiceMachine.start(machine, old);
   const files = await service.fetch("_ring/files.json");
@@ -182,17 +182,36 @@ testOnMachine("ring upgrade restores the old data if the new program fails", asy
   assertEquals(await service.fetch("_ring/files.json"), files);
   await Deno.remove(machine.path("bin/ring.old"), { recursive: true });
 
-  // This program converts the data, and then fails.
+  // This program announces a conversion, leaves a database that the old one cannot read, and then fails.
   const command = ringCommand().map((word) => `'${word}'`).join(" ");
   const failing = programOf(
     ringCommand(),
-    `[ "$1" != server ] || { timeout -s KILL 5 ${command} server --port 0 --data ring-data/4043; exit 1; }`,
+    `[ "$1" != upgrade ] || { ${command} "$@" | sed 's/^format .*/& -> 99/'; exit; }
+    [ "$1" != server ] || { echo converted >ring-data/4043/ring.db; exit 1; }`,
   );
   const { code, stderr } = await service.upgrade(failing);
   assertMatch(stderr, /the old program runs again/);
   assertEquals([code, service.program], [1, old]);
   assertEquals(await service.fetch("_ring/files.json"), files);
   assertStringIncludes(await Deno.readTextFile(machine.path("log")), "listening");
+});
+
+testOnMachine("ring upgrade of 1.2.0 changes nothing beside another such server, and works alone", async (machine) => {
+  await unpackProgram(machine, "bf8c8f81");
+  const [old, next] = [programOf(programIn(machine)), programOf(ringCommand())];
+  await using service = await ServiceMachine.start(machine, old);
+  const other = await machine.startServer(["--port", "4044", "--prev-port", "4043"], { program: programIn(machine) });
+  const process = await Deno.readTextFile(machine.path("pid"));
+  await Deno.writeTextFile(machine.path("new"), next);
+  const upgrade = () =>
+    machine.run(["upgrade", "new"], { program: programIn(machine).toSpliced(2, 0, "--allow-run"), env: service.env });
+
+  const { code, stderr } = await upgrade();
+  assertMatch(stderr, /:4044 runs ring 1\.2\.0, which is too old .* upgrade every server to 1\.4\.0 first/);
+  assertEquals([code, service.program, await Deno.readTextFile(machine.path("pid"))], [1, old, process]);
+
+  await other.stop("SIGTERM");
+  assertEquals([(await upgrade()).code, service.program], [0, next]);
 });
 
 testOnMachine("on a computer without a server, ring upgrade says how to install the new version", async (machine) => {
