@@ -53,7 +53,7 @@ export function decideHidden(
 
 /**
  * Whether the owner has said `--hidden`, at this start or since the server is hidden. The empty file `hidden` in its
- * folder notes that. The file never hides a server: after a downgrade, it may be left from an earlier time.
+ * folder notes that. The file never hides a server: it may be left from an earlier time.
  */
 export function keepHiddenChoice(
   folder: string | undefined,

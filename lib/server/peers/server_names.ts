@@ -3,7 +3,7 @@
  *
  * The ring itself does not need names, so its messages and files have none. A server that has a name asks each member
  * for its STATUS, once in each incarnation of that member. The answer has the member's name, and the names that it has
- * learned: so a server that starts learns the names of servers that are down. Older servers answer without names.
+ * learned: so a server that starts learns the names of servers that are down.
  *
  * A server whose web UI has an origin of its own asks, too: a member's record has only the address of its site, which
  * refuses uploads. A member learns that the ring separates the two while it catches up, so it is asked again afterwards.
