@@ -1,6 +1,7 @@
 /** `changeFiles()`: at one moment where that is possible, one by one where it is not. */
 import { assertEquals } from "@std/assert";
-import { type ChangeOptions, type FileChange, findConflicts } from "../../lib/files/change.ts";
+import type { ChangeOptions, FileChange } from "../../lib/files/backend.ts";
+import { findConflicts } from "../../lib/files/change.ts";
 import { internalNames } from "../../lib/protocol/internal_files/names.ts";
 import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { bytesOf, recordOf } from "../storage/sample.ts";

@@ -5,8 +5,7 @@ import { folderAbove, isHeadersFile, quoteText } from "../../protocol/records/na
 import { isProgramFile, repositoryOf } from "../../protocol/records/program_files.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 import { Turns } from "../../runtime/turn.ts";
-import type { Files, NameOptions } from "../backend.ts";
-import type { Refused } from "../change.ts";
+import type { Files, NameOptions, Refused } from "../backend.ts";
 import { findRecord } from "../find_file.ts";
 import { findProtection } from "./listed_readers.ts";
 import { rulesAfter } from "./readers.ts";

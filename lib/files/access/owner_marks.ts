@@ -6,8 +6,7 @@
  */
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
-import type { Files, NameOptions, WriteRequest } from "../backend.ts";
-import type { FileChange } from "../change.ts";
+import type { FileChange, Files, NameOptions, WriteRequest } from "../backend.ts";
 import { isTooLong } from "./permission.ts";
 import { recordOfName, recordOfSource } from "./put_by.ts";
 

@@ -6,8 +6,7 @@ import { subjectOf } from "../../protocol/internal_files/names.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { Files, NameOptions, Source } from "../backend.ts";
-import type { FileChange } from "../change.ts";
+import type { FileChange, Files, NameOptions, Source } from "../backend.ts";
 
 /** The purpose of a write. */
 export type Intent =

@@ -10,7 +10,7 @@ import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import { sourcesOf } from "../access/write_intent.ts";
-import type { FileChange } from "../change.ts";
+import type { FileChange } from "../backend.ts";
 import { currentRequester } from "../client_changes.ts";
 import { followedMovesMax } from "./earlier_names.ts";
 

@@ -2,7 +2,7 @@
  * The setting of a ring with a site folder: its first lines, and the changes of the privacy that such a ring refuses.
  */
 import { refusePrivacy } from "../../files/access/site_folder.ts";
-import type { Refused } from "../../files/change.ts";
+import type { Refused } from "../../files/backend.ts";
 import { markerLine } from "../../protocol/internal_files/marker.ts";
 import {
   emptyFile,

@@ -1,5 +1,5 @@
 /** Tells the page what a change would do, so that it asks its question only if the answer matters. */
-import type { FileChange } from "../../files/change.ts";
+import type { FileChange } from "../../files/backend.ts";
 import type { Problem } from "../../files/problem.ts";
 import { walk } from "../../files/walk.ts";
 import type { VerdictCounts } from "../../protocol/http_replies.ts";

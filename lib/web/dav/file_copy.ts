@@ -5,8 +5,8 @@
  *
  * The change is no command in the log. Otherwise `ring undo` would take back such a save.
  */
+import type { FileChange } from "../../files/backend.ts";
 import type { ClientFile } from "../../files/client_file.ts";
-import type { FileChange } from "../../files/change.ts";
 import { triesMax } from "../../files/conditional_write.ts";
 import { ResourceError } from "../../files/problem.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";

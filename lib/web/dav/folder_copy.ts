@@ -8,8 +8,8 @@
  * A MOVE that takes several steps first writes the destination into the marker of the source. So if it fails halfway,
  * the client can repeat it, and files that have moved already stay where they are.
  */
+import type { ChangeResult, FileChange } from "../../files/backend.ts";
 import { type ClientFile, isInRing, tagOf } from "../../files/client_file.ts";
-import type { ChangeResult, FileChange } from "../../files/change.ts";
 import { searchedForms } from "../../files/file_request.ts";
 import { ResourceError } from "../../files/problem.ts";
 import { internalNames, kindOf } from "../../protocol/internal_files/names.ts";
