@@ -116,4 +116,3 @@ export const largeDeletionBytes = 10_000_000;
 export function formatDay(time: number): string {
   return new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
 }
-export { sizeText as formatSize } from "../runtime/counts.ts";

@@ -166,15 +166,6 @@ function zoneText(minutes: number): string {
   return `UTC${minutes < 0 ? "-" : "+"}${hours}${rest === 0 ? "" : `:${twoDigits(rest)}`}`;
 }
 
-/** Says how long ago something was: `3 min ago`. */
-export function formatAgo(ms: number): string {
-  const seconds = Math.max(0, Math.floor(ms / secondMs));
-  if (seconds < 60) return `${seconds} s ago`;
-  if (seconds < 3600) return `${Math.floor(seconds / 60)} min ago`;
-  if (seconds < 48 * 3600) return `${Math.floor(seconds / 3600)} h ago`;
-  return `${Math.floor(seconds / 86_400)} days ago`;
-}
-
 function twoDigits(number: number): string {
   return String(number).padStart(2, "0");
 }

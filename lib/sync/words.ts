@@ -20,4 +20,3 @@ export function dateText(date: Date, { hasSeconds = false } = {}): string {
   const time = `${hours}:${minutes}${hasSeconds ? `:${seconds}` : ""}`;
   return `${date.getFullYear()}-${month}-${day} ${time}`;
 }
-export { sizeText } from "../runtime/counts.ts";

@@ -4,7 +4,7 @@ import { isFolderName, isWithin, quoteText } from "../../protocol/records/name.t
 import { localAddressOf } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { countText } from "../../runtime/counts.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { keepMsDefault } from "../../storage/versions/version_rules.ts";
 import { asideDays, asideFolder } from "../../sync/mirror/act/aside_files.ts";
@@ -19,7 +19,7 @@ import {
 } from "../../sync/purge.ts";
 import { judge, reportVerdict } from "../../sync/send/judge.ts";
 import type { Deletion } from "../../sync/send/step.ts";
-import { dateText, namesText, shellWord, sizeText } from "../../sync/words.ts";
+import { dateText, namesText, shellWord } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
