@@ -9,7 +9,7 @@ import type { DeletedFile, EmptyAnswer, EmptyRequest, ErrorAnswer, PurgedName } 
 import { nameBytesMax, pageOf, purgedFolder } from "../../ring/file_record.ts";
 import { type Stamp, stampLast } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
-import type { Backend } from "../backend.ts";
+import type { Backend } from "../admin.ts";
 import { forEachFile } from "../change.ts";
 import { nameForms } from "../file_request.ts";
 import type { History } from "../history/history.ts";

@@ -3,7 +3,8 @@
  * never at the start: an empty server may be the replacement that the servers of an existing ring are about to join,
  * and the setting would take their site offline. Until then, a server that is up to date only reports and enforces it.
  */
-import type { Backend, Refused } from "../../files/backend.ts";
+import type { Backend } from "../../files/admin.ts";
+import type { Refused } from "../../files/backend.ts";
 import { withoutRequester } from "../../files/client_changes.ts";
 import { endOf } from "../../files/folder.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";

@@ -20,12 +20,12 @@
  * stored login are treated like those of links. Such a session also begins while the ring cannot store files: the owner
  * has to be able to log in to a full ring, to delete something. It then lasts only for an hour.
  */
+import type { Backend } from "../../files/admin.ts";
 import { listOrEmpty } from "../../files/walk.ts";
 import { isActive } from "../../protocol/internal_files/computer.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import { type Problem, StatusError } from "../../files/problem.ts";
-import type { Backend } from "../../files/backend.ts";
 import { logger } from "../../runtime/log.ts";
 import {
   currentLogins,

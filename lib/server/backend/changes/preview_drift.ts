@@ -5,7 +5,8 @@
  * changes, the preview is a mixture that nobody has built. The ring keeps no old live files for it: a withdrawn file must
  * stay withdrawn.
  */
-import type { Drift, Files } from "../../../files/backend.ts";
+import type { Drift } from "../../../files/admin.ts";
+import type { Files } from "../../../files/backend.ts";
 import type { PastFiles } from "../../../files/history/history.ts";
 import { haveSameContent } from "../../../files/history/past_steps.ts";
 import { commandKindOf } from "../../../protocol/records/command_kind.ts";

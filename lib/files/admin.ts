@@ -1,0 +1,89 @@
+/** The server as its owner uses it: all files (`backend.ts`), and the actions on the whole ring, which no view has. */
+import type { ListedPreview } from "../protocol/http_replies.ts";
+import type {
+  AccessList,
+  EmptyAnswer,
+  EmptyRequest,
+  ErrorAnswer,
+  FileAnswer,
+  Forgotten,
+  Health,
+  MemberAnswer,
+  Readers,
+  SecretUse,
+} from "../protocol/requests.ts";
+import type { FileRecord } from "../ring/file_record.ts";
+import type { Stamp } from "../ring/stamp.ts";
+import type { Computers } from "./access/computers.ts";
+import type { RingPrivacy } from "./access/ring_privacy.ts";
+import type { Files, Refused } from "./backend.ts";
+import type { History } from "./history/history.ts";
+
+/** A change of a site that is not published yet. */
+export interface Preview {
+  /** The records that it adds, and tombstones for the files that it deletes. Their stamps are above all others. */
+  readonly files: readonly FileRecord[];
+  /** The readers of its protected files when it was made, by their names. */
+  readonly readers?: ReadonlyMap<string, Readers>;
+  /** The time at which it ends, in milliseconds since 1970. */
+  readonly until: number;
+  /** Whether the change was published meanwhile. */
+  readonly isPublished: () => boolean;
+  /**
+   * Finds out whether others have deployed its folder, or have changed a file that it shows, after it was made and after
+   * the stamp `seen`. Returns the stamp of the last change, or `undefined`. Absent if that is not known.
+   */
+  readonly findLaterChange?: (seen?: Stamp) => Promise<Stamp | undefined>;
+  /** Compares the live site with the one that the preview was made for. Absent if that cannot change. */
+  readonly findDrift?: () => Promise<Drift>;
+}
+
+/** The changes of the live site since a preview was made. */
+export interface Drift {
+  /** The last change of a file that the preview takes from the live site, and that differs now. */
+  readonly changed: Stamp | undefined;
+  /** The files that later deploys have added. */
+  readonly added: readonly string[];
+}
+
+/** The actions on the whole ring. A client with a key has none of them. */
+export interface Admin {
+  /**
+   * Gives another file or folder to a link that has lost its own.
+   *
+   * @throws {StatusError}
+   */
+  relink(key: FileRecord, place: string): Promise<void>;
+  /** Purges deleted files (`trash/empty_trash.ts`). */
+  emptyTrash(ask: EmptyRequest): Promise<EmptyAnswer | ErrorAnswer>;
+  /** Opens the preview whose list has this hash, or returns why it cannot be opened. */
+  openPreview(list: string): Promise<Preview | Refused>;
+  /** The previews on this server's disk that are not published, the newest first. */
+  listPreviews(): Promise<readonly ListedPreview[]>;
+  /** Publishes the preview whose list has this hash. */
+  publish(list: string): Promise<FileAnswer>;
+  /** Asks all live members, unless that was done at most `ageMsMax` ago. */
+  health(options?: { readonly ageMsMax?: number }): Promise<Health>;
+  /** `undefined` if the ring has no secret. `forget` returns `undefined` if no computer has the name. */
+  readonly computerKeeper:
+    | {
+      readonly computers: Computers;
+      readonly secretUses: { note(use: Pick<SecretUse, "client" | "program">): void };
+      forget(name: string): Promise<Forgotten | undefined>;
+      /** `asker` has the IDs of the client's computer and login. */
+      listAccess(asker: { computer?: string | undefined; login?: string | undefined }): Promise<AccessList>;
+    }
+    | undefined;
+  /** Forgets a member that is gone for good; `text` is its address, or the first digits of its id. */
+  forget(text: string): MemberAnswer;
+  /** Asks the live member at this address to leave the ring, and to stop. */
+  leave(address: string): Promise<MemberAnswer>;
+}
+
+/** The whole server, as its owner uses it. */
+export interface Backend extends Files, Admin {
+  readonly past: History;
+  readonly privacy: RingPrivacy;
+  /** The first names in a folder on this server's disk, without the folder. The other servers may have more. */
+  namesHere(prefix: string, limit: number): readonly string[];
+}
