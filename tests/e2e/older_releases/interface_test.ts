@@ -7,6 +7,12 @@ import { type Machine, type ServerProcess, waitForRing } from "../ring_process.t
 import { putOverWeb, webUrl } from "../web_front.ts";
 import { testReleases } from "./release.ts";
 
+/** The fields of `/_ring/status.json` that were always `true`. The changelog lists their removal. */
+const removedFields = new Set(
+  "bin changesFolders judges keepsPrivate keepsSite lines mirrors namesGains namesObjects packs pieces undoesForKeys"
+    .split(" ").map((name) => `.${name} boolean`),
+);
+
 testReleases("every flag and exit code of a release still exists", async (machine, { program }) => {
   for (const topic of [[], ["server"], ["client"]]) {
     const args = [...topic, "--help"];
@@ -60,7 +66,7 @@ testReleases("every HTTP route, JSON field and metric of a release still exists"
     const [then, now] = await Promise.all(servers.map((server) => fetchRoute(server, route)));
     assert(then && now);
     assertEquals([now.status, now.type], [then.status, then.type], route);
-    assertHolds(now.content, then.content);
+    assertHolds(now.content, route === "_ring/status.json" ? then.content.difference(removedFields) : then.content);
   }
 });
 
@@ -92,15 +98,14 @@ async function fetchRoute(server: ServerProcess, route: string) {
   return { status, type, content: new Set(text.match(/^# TYPE .*$/gm)) };
 }
 
-/** The flags in a help text: each with its other names, whether it takes a value, and its default. */
+/** The flags in a help text: each with its short name, whether it takes a value, and its default. */
 function flagsIn(help: string): ReadonlySet<string> {
   const rows = help.matchAll(/^ {2}(?:-(\w), | {4})--([a-z\d-]+)(?: (\S+))? {2,}(.*)$/gm);
   return new Set([...rows].flatMap(([, short, name, value, text = ""]) => {
     // The words around a default may change, but not its number, address or name.
     const byDefault = /\((?:[^()]*?([\d.,]*\d\w*)[^()]*|(?!--)(\S+))\)(?=;|$)/.exec(text)?.slice(1).join("");
-    const names = [name, ...text.match(/(?<=formerly --)[a-z-]+/) ?? []];
     return [
-      ...names.map((name) => `--${name} ${value === undefined ? "" : "VALUE"}`),
+      `--${name} ${value === undefined ? "" : "VALUE"}`,
       ...(short === undefined ? [] : [`--${name} is -${short}`]),
       ...(byDefault === undefined ? [] : [`--${name} ${byDefault}`]),
     ];
