@@ -42,7 +42,7 @@ interface Circumstances {
   /** The version of `.ringignore`. */
   readonly rules: string;
   readonly hasIgnoreFile: boolean;
-  /** The text of that version, and those that were seen since. Older releases have not noted them. */
+  /** The text of that version, and those that were seen since. A stored state may lack them. */
   readonly texts?: readonly string[];
 }
 
@@ -73,8 +73,8 @@ export class Evidence {
   }
 
   /**
-   * The circumstances of a state that has not noted them: a new one, or that of an older release. A copy gives all
-   * files a new change time, so one file with all its old facts shows that the folder is the original.
+   * The circumstances of a state that has not noted them: a new one, or one without the fact `trusted`. A copy gives
+   * all files a new change time, so one file with all its old facts shows that the folder is the original.
    */
   #guess(): Circumstances {
     const { tree, state } = this.#parts;

@@ -24,7 +24,7 @@ export interface KnownServers {
   readonly hasSecret: boolean;
 }
 
-/** The servers that the state has; `undefined` before the first start, and in the state of an older release. */
+/** The servers that the state has; `undefined` before the first start, and in a state without the fact `servers`. */
 export function serversIn(state: MirrorState): KnownServers | undefined {
   const text = state.fact("servers");
   return text === "" ? undefined : JSON.parse(text);
