@@ -50,7 +50,9 @@ export async function assertMayStart(
   const { self, members = [] } = (folder === undefined ? undefined : peekAtRing(folder)) ?? {};
   const joined = [...previous === undefined ? [] : [previous], ...listed];
   const others = members.filter(({ id }) => id !== self);
-  await assertNoneTooOld({ self, members: others, joined, secret, credentials, connectMsMax: startMsMax });
+  // A newcomer cannot start without the server that it joins.
+  const connectMsMax = others.length === 0 && previous !== undefined ? answerMsMax : startMsMax;
+  await assertNoneTooOld({ self, members: others, joined, secret, credentials, connectMsMax });
 }
 
 /**

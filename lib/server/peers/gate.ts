@@ -182,7 +182,7 @@ export class Gate implements Job {
 
   #needsAnswer(member: Member): boolean {
     const { id, incarnation } = member;
-    if (this.#barred.has(id) && this.#knocking.has(id)) return true;
+    if (this.#barred.has(id)) return this.#knocking.has(id);
     return isLive(member) && this.#recent.get(id)?.incarnation !== incarnation;
   }
 
@@ -229,6 +229,8 @@ export class Gate implements Job {
     }
     this.#settle();
     await Promise.all(olds.map((old) => this.#sendUptime(old, { uptime: Number.MAX_SAFE_INTEGER, signal })));
+    // Their last messages are no reason to ask them again.
+    for (const { member } of olds) this.#knocking.delete(member.id);
   }
 
   /** Sends an uptime to an old server, which stops if its own is shorter. Otherwise returns that, in milliseconds. */

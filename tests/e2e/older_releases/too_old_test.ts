@@ -86,6 +86,7 @@ testServers("a refused upgrade changes no data, and the old servers go on", asyn
   const { code, stderr } = await servers.check(4044);
   assertMatch(stderr, refusal);
   assertEquals(code, 1);
+  assertMatch((await servers.ask(4043, "status")).stderr, /runs ring 1\.2\.0, which is too old for this program/);
 
   // After a kill, the list of members is only in the log of the database.
   await second.stop("SIGKILL");
@@ -119,6 +120,9 @@ testServers("stopped servers upgrade directly, and one that was off is stopped u
   await again.waitForLine(/^ring /);
   upgraded = servers.next(4043);
   await assertStops(again, request);
+  // A service is restarted every few seconds.
+  await assertStops(servers.old(4044), request);
+  assertEquals(upgraded.lines.filter((line) => line.startsWith("ring ") && line.includes(":4044")), []);
   const status = await eventually(async () => {
     const { stdout } = await servers.ask(4043, "status");
     return /:4044 runs ring 1\.2\.0, which is too old/.test(stdout) && stdout;
