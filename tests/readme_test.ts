@@ -22,7 +22,9 @@ Deno.test({
     const topics = ["ring", ...commands.map(({ name }) => name)];
     const known = flagsIn((await Promise.all(topics.map(helpOn))).join("\n"));
     for (const page of pages) {
-      const text = await Deno.readTextFile(new URL(page, root));
+      const whole = await Deno.readTextFile(new URL(page, root));
+      // The first column of the changelog names the flags that are gone.
+      const text = page.endsWith("changelog.md") ? whole.replaceAll(/^\|[^|]*/gm, "") : whole;
       const shown = [...text.matchAll(/^.*\bring [a-z]+ .*$/gm), ...text.matchAll(/`--[^`]+`/g)];
       for (const [line] of shown) {
         for (const flag of flagsIn(line)) assert(known.has(flag), `${page} names ${flag}`);

@@ -85,7 +85,7 @@ const wrongUses: readonly (readonly [string, string, string])[] = [
   ["lab --out a --port 1", "--out and --port cannot be given together", "lab"],
   ["grade", "Name a program, or begin one", "grade"],
   ["client", "An action is missing; give one of: --put, --sync,", "client"],
-  ["client --backup a --keep", "--no-delete can only be given together with --sync", "client"],
+  ["client --backup a --no-delete", "--no-delete can only be given together with --sync", "client"],
   ["completion tcsh", "Name a shell: bash, zsh, fish, powershell", "completion"],
 ];
 

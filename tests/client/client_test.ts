@@ -105,38 +105,6 @@ testWithNet("list() fetches all pages", async () => {
   assertEquals(asked, [["x", ""], ["x", "b"], ["x", "d"]]);
 });
 
-testWithNet("list() leaves out the ring's own files, which older servers list", async () => {
-  const files = [record("_ring/locks/a"), record("a")];
-  const script = answering(() => ({ type: "LIST", status: 200, files }));
-  await withClient(script, async (client) => {
-    const names = (prefix: string) => Array.fromAsync(client.list(prefix), ({ name }) => name);
-    assertEquals(await names(""), ["a"]);
-    assertEquals(await names("_ring/locks/"), ["_ring/locks/a", "a"]);
-  });
-});
-
-testWithNet("list() finds the private folders of an older server, which does not send them", async () => {
-  const marker = (name: string, acl: string) => ({ ...record(`_ring/folders/${name}`), more: JSON.stringify({ acl }) });
-  const markers = [marker("payroll", "private"), marker("photos", "public-read")];
-  const script = answering(({ prefix }) => {
-    const files = prefix === "_ring/folders/" ? markers : [record(`${prefix}a`)];
-    return { type: "LIST", status: 200, files };
-  });
-  await withClient(script, async (client) => {
-    const expected: Readonly<Record<string, readonly string[]>> = {
-      "": ["payroll/"],
-      "payroll/": ["payroll/"],
-      "payroll/2026/": ["payroll/2026/"],
-      "photos/": [],
-    };
-    for (const [prefix, folders] of Object.entries(expected)) {
-      const places = new Set<string>();
-      await Array.fromAsync(client.list(prefix, { places }));
-      assertEquals([...places], folders);
-    }
-  });
-});
-
 testWithNet("list() fails if a server sends the same page again", async () => {
   const script = answering(() => ({ type: "LIST", status: 200, files: [record("a")], next: "a" }));
   await withClient(script, async (client) => {

@@ -65,16 +65,14 @@ testWithNet("all writes of a connection name its command", async () => {
   ]);
 });
 
-for (const words of ["this message type is unknown", "no message of that type is known"]) {
-  testWithNet(`a server that answers "${words}" is of an older release`, async () => {
-    const error = `Cannot handle "PLAN": ${words}`;
-    const script = answering(() => ({ type: "ERROR", status: 400, error }));
-    await withClient(script, async (client) => {
-      await assertRejects(
-        () => client.plan({ undo: "" }),
-        RingError,
-        "Cannot undo a command: the server runs an older release of ring, which cannot do this",
-      );
-    });
+testWithNet("a server that does not know a request has to be upgraded", async () => {
+  const error = 'Cannot handle "PLAN": this message type is unknown';
+  const script = answering(() => ({ type: "ERROR", status: 400, error }));
+  await withClient(script, async (client) => {
+    await assertRejects(
+      () => client.plan({ undo: "" }),
+      RingError,
+      "Cannot undo a command: the server's release of ring cannot do this: upgrade it",
+    );
   });
-}
+});

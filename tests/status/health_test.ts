@@ -16,7 +16,6 @@ const lost = { since: 5, lastAt: 9, count: 30, names: ["tax/2025.pdf"] };
 const cases: readonly (readonly [Difference, string, string, number | undefined])[] = [
   [{ status: "dead" }, "gone", "b:4043 does not answer", 1],
   [{ status: "left" }, "left", "b:4043 was stopped", 1],
-  [{ isOlder: true }, "unknown", "It is unknown whether b:4043 has every file", undefined],
   [
     { files: 393, condition: { since: { behind: 1 }, progress: { files: 393, ms: 393_000 } } },
     "behind",
@@ -87,12 +86,6 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
     "b:4043 has evicted 1 deleted file early to free disk space",
     2,
   ],
-  [
-    { dropped: { versions: 2, bytes: 9, lastAt: now - 1 } },
-    "dropped",
-    "b:4043 has evicted older versions of files to free disk space",
-    2,
-  ],
 ];
 
 Deno.test("all is well if every server says that it has everything", () => {
@@ -136,7 +129,6 @@ Deno.test("when a server dies, the other one has every file only if it says so",
   assertEquals(riskWith({}), ["a:4043 has every file, and is the only full copy.", 1]);
   assertEquals(riskWith({ files: 393, completeness: lacks("b", 207) }), [`${only} has only 393 of about 600.`, 0]);
   assertEquals(riskWith({ condition: { since, lost } }), [`${only} has lost 30 files.`, 0]);
-  assertEquals(riskWith({ isOlder: true }), [`${only} runs an older release, and may lack files.`, undefined]);
   assertEquals(riskWith({ completeness: lacks("b", 0) }), [
     `${only} may lack files of a server that is gone.`,
     undefined,

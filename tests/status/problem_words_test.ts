@@ -52,7 +52,6 @@ const differences: readonly Difference[] = [
   { readOnly: true },
   { readOnly: true, condition: { since: {}, siteReserveBytes: 1000 } },
   { without: "a" },
-  { isOlder: true },
   { completeness: { isComplete: false, uncompared: ["z"], lacking: 7 } },
   { dropped: { versions: 2, bytes: 10, lastAt: now } },
 ];

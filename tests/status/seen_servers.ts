@@ -12,7 +12,6 @@ export interface Difference
   readonly completeness?: Partial<CompletenessReport>;
   readonly address?: string;
   readonly goneSince?: number;
-  readonly isOlder?: true;
   readonly isUnmet?: true;
   readonly isHidden?: true;
   /** A member that it lists as dead. */
@@ -32,7 +31,7 @@ export function healthWith(ring: Readonly<Record<string, Difference>>, facts: Pa
   }));
   const servers = members.map((member): SeenServer => {
     const { id, address } = member;
-    const { status: _, completeness, isOlder, without, distrust, isUnmet, isHidden, goneSince, ...fields } = ring[id] ??
+    const { status: _, completeness, without, distrust, isUnmet, isHidden, goneSince, ...fields } = ring[id] ??
       {};
     if (!isLive(member)) return { member, distrust, goneSince, isUnmet: isUnmet === true, isForVisitors: !isHidden };
     const whole = { isComplete: true, uncompared: [], lacking: 0, collectedUpTo: stampZero };
@@ -49,7 +48,8 @@ export function healthWith(ring: Readonly<Record<string, Difference>>, facts: Pa
         bytes: 0,
         digest: "",
         members: members.map((other) => other.id === without ? { ...other, status: "dead" } : other),
-        ...(!isOlder && { condition: { since: {} }, completeness: { ...whole, ...completeness } }),
+        condition: { since: {} },
+        completeness: { ...whole, ...completeness },
         ...fields,
       },
     };

@@ -47,10 +47,12 @@ function serving(diesAt: (name: string) => boolean = () => false): Script {
         const { type, item, prefix } = received.value;
         const name = String(item).slice("docs/".length);
         const body = bodies.get(name);
-        if (type === "STATUS") {
-          await write(encodeAnswer(status));
+        if (type === "STATUS" || type === "BODIES") {
+          await write(encodeAnswer(type === "STATUS" ? status : { type: "ERROR", status: 503, error: "Not now" }));
           continue;
         }
+        // The client tries to get the rest of a file.
+        if (type === "READ") return;
         if (type === "LIST" || body === undefined) {
           await write(encodeAnswer({ type: "LIST", status: 200, files: prefix === "docs/" ? files : [], private: [] }));
           continue;
@@ -133,7 +135,7 @@ Deno.test(
     withServer(serving((name) => name === "b"), async (address) => {
       const { exitCode, names, output } = await get([address]);
       assertEquals([exitCode, names], [1, "a c d"]);
-      assertMatch(output, /Cannot get "docs\/b" .* the connection ended before the end of the file/);
+      assertMatch(output, /Cannot get "docs\/b" .* the server closed the connection/);
     }),
 );
 

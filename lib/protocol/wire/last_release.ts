@@ -81,6 +81,9 @@ export function statusForLastRelease(status: StatusAnswer): StatusAnswer {
   return { ...status, ...forAll, ...(status.completeness && forOwner), ...dropped };
 }
 
+/** For the request of `ring access`. Without this field, 1.4.0 lists no previews. */
+export const accessForLastRelease = { withPreviews: true };
+
 /**
  * A message between servers as it is sent. Without `level`, 1.4.0 drops the facts of new records, and refuses changes of
  * many files. Without `short`, it sends each CHECK in full.

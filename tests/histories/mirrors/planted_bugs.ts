@@ -99,8 +99,8 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "a mirror destroys a file whose version the ring lists, and cannot read",
     rule: "saves",
     file: "lib/sync/mirror/act/proofs.ts",
-    find: "proven = canRead ?",
-    replace: "proven = false ?",
+    find: "(file) => isReadable(client, file)",
+    replace: "() => Promise.resolve(true)",
   },
   {
     name: "a mirror destroys the files in .ring/replaced after a week",

@@ -89,7 +89,7 @@ Deno.test({
       await assertRejects(
         () => connect(ring, used),
         RingError,
-        `does not accept the key ${used.user}: the password is wrong, the key was revoked`,
+        `does not accept the key ${used.user}: the password is wrong, or the key was revoked`,
       );
     }
     await owner.delete(keyFileOf("ci"));

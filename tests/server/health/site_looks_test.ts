@@ -58,15 +58,12 @@ class Pair {
   }
 }
 
-testWithNet("a site port is closed five minutes after it was reached, also that of an older release", async () => {
-  for (const isOlder of [false, true]) {
-    const pair = new Pair();
-    if (isOlder) pair.condition = { since: {} };
-    assertEquals([await pair.after(10), await pair.openOnce()], ["unreached", "open"]);
-    assertEquals([await pair.after(5), await pair.after(1)], ["failing", "closed"]);
-    pair.restart();
-    assertEquals([await pair.after(1), await pair.openOnce()], ["closed", "open"]);
-  }
+testWithNet("a site port is closed five minutes after it was reached", async () => {
+  const pair = new Pair();
+  assertEquals([await pair.after(10), await pair.openOnce()], ["unreached", "open"]);
+  assertEquals([await pair.after(5), await pair.after(1)], ["failing", "closed"]);
+  pair.restart();
+  assertEquals([await pair.after(1), await pair.openOnce()], ["closed", "open"]);
 });
 
 testWithNet("a site port that was never reached is reported after a second look, until it is open once", async () => {
