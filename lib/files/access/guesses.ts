@@ -10,7 +10,7 @@ import { findRecord } from "../find_file.ts";
 import { findProtection } from "./listed_readers.ts";
 import { rulesAfter } from "./readers.ts";
 import type { SiteRules } from "./site_rules.ts";
-import type { Writes } from "./write_intent.ts";
+import type { Write, Writes } from "./write_intent.ts";
 
 /** The writes of files in a change. */
 interface PlannedFiles {
@@ -65,7 +65,8 @@ async function isInUse(backend: Files, name: string): Promise<boolean> {
  */
 async function findRenamed(backend: Files, change: PlannedFiles): Promise<Refused | undefined> {
   const { writes, marks, before, privacy } = change;
-  if (privacy.site !== undefined) return undefined;
+  const isDeployed = ({ line, intent }: Write) => factOf(line, "putBy") === "sync" && intent.type === "upload";
+  if (privacy.site !== undefined || !writes().some(isDeployed)) return undefined;
   const [deleted, turns] = [new Map<string | undefined, { name: string; closed: string }>(), new Turns()];
   for (const { here } of writes().filter(({ intent }) => intent.type === "delete")) {
     if (turns.isOver) await turns.share();
@@ -74,9 +75,9 @@ async function findRenamed(backend: Files, change: PlannedFiles): Promise<Refuse
     if (typeof closed === "string") deleted.set(here.sha256, { name: here.name, closed });
   }
   let rules: SiteRules | undefined;
-  for (const { line, line: { name }, intent, here } of deleted.size === 0 ? [] : writes()) {
+  for (const { line, line: { name }, here } of deleted.size === 0 ? [] : writes().filter(isDeployed)) {
     if (turns.isOver) await turns.share();
-    const old = intent.type === "upload" && factOf(line, "putBy") === "sync" ? deleted.get(line.sha256) : undefined;
+    const old = deleted.get(line.sha256);
     if (old === undefined || (here !== undefined && !here.deleted)) continue;
     rules ??= await rulesAfter(backend, [...marks, ...headersIn(writes)]);
     if (await findProtection(name, { backend, rules }) !== undefined) continue;
