@@ -207,8 +207,8 @@ export function readAll(world: World, name: string): Client {
 }
 
 /**
- * Purges a file as `lib/files/version_requests.ts` does: deletes it, and then puts the mark that lets all servers drop
- * its older versions. Before that, its content may be put under another name, where it has to stay.
+ * Purges a file as `lib/files/versions/version_requests.ts` does: deletes it, and then puts the mark that lets all
+ * servers drop its older versions. Before that, its content may be put under another name, where it has to stay.
  */
 export function purge({ process, disk }: Server, { item, copy }: { item: string; copy?: string | undefined }): void {
   const file = disk.look(item);

@@ -27,14 +27,14 @@ export const trashBugs: readonly PlantedBug[] = [
   {
     name: "the bin has the new names of a move that was undone",
     rule: "trash",
-    file: "lib/files/moves/recorded_moves.ts",
+    file: "lib/files/history/recorded_moves.ts",
     find: "!(deletion.moved || isRestore)",
     replace: "!deletion.moved",
   },
   {
     name: "the bin is emptied with the past of a live file",
     rule: "kept",
-    file: "lib/files/moves/earlier_names.ts",
+    file: "lib/files/versions/earlier_names.ts",
     find: "const isLive = later !== name &&",
     replace: "const isLive = false &&",
   },

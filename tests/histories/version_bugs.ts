@@ -13,14 +13,14 @@ export const versionBugs: readonly PlantedBug[] = [
   {
     name: "a listed version needs its successor to come back",
     rule: "listed",
-    file: "lib/files/history/past_steps.ts",
+    file: "lib/files/versions/past_steps.ts",
     find: "at < (store.replacedAt(then) ?? 0)",
     replace: "false",
   },
   {
     name: "a listed version fills the gap after it",
     rule: "listed",
-    file: "lib/files/history/past_steps.ts",
+    file: "lib/files/versions/past_steps.ts",
     find: "at < (store.replacedAt(then) ?? 0)",
     replace: "true",
   },

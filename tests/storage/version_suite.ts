@@ -1,7 +1,7 @@
 /** Tests of versions for every store. */
 import { assert, assertEquals } from "@std/assert";
 import { History } from "../../lib/files/history/history.ts";
-import { fileAt } from "../../lib/files/history/past_steps.ts";
+import { fileAt } from "../../lib/files/versions/past_steps.ts";
 import { type FileRecord, inlineBytesMax, purgedFolder, stagingFolder } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { EndedVersion, Store } from "../../lib/storage/store.ts";

@@ -1,6 +1,6 @@
 /** Tells the user of `ring get --at` that an SQLite database had rows in its logs at that time. */
 import type { RingClient } from "../../client/client.ts";
-import { recordAt } from "../../files/history/past_steps.ts";
+import { recordAt } from "../../files/versions/past_steps.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { startsLikeDatabase } from "../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../ring/file_record.ts";

@@ -1,7 +1,7 @@
 /** `ring undo` and `ring restore`: bring files back as they were. */
 import type { RingClient } from "../../client/client.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
-import { keepMovedFiles, shownSteps } from "../../files/history/past_steps.ts";
+import { keepMovedFiles, shownSteps } from "../../files/versions/past_steps.ts";
 import { optional } from "../../protocol/field.ts";
 import { isMarker } from "../../protocol/internal_files/marker.ts";
 import { emptyMirrorList, type ListedMirror } from "../../protocol/internal_files/mirror_list.ts";

@@ -16,8 +16,8 @@ import type { PlannedStep } from "../../protocol/requests.ts";
 import { emptySha256, type FileRecord, pageRecordsMax } from "../../ring/file_record.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { ScanOptions } from "../../storage/store.ts";
+import { factsToRestore } from "../versions/past_steps.ts";
 import type { HistorySource } from "./history.ts";
-import { factsToRestore } from "./past_steps.ts";
 
 /**
  * Whether the write of a marker has made an empty folder, or has removed a folder. Links and mirrors also mark folders

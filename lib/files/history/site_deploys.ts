@@ -13,9 +13,9 @@ import { foldersAbove, quoteFolder } from "../../protocol/records/name.ts";
 import { deployDepthIn, deployDepthOf, type Origin, originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
+import { haveSameContent } from "../versions/past_steps.ts";
 import type { CommandLog, DatedCommand, FoundCommand } from "./command_log.ts";
 import type { HistorySource } from "./history.ts";
-import { haveSameContent } from "./past_steps.ts";
 
 /** A command, with the stamp of its last write. */
 type Command = FoundCommand & Origin & { readonly stamp: Stamp };

@@ -26,8 +26,8 @@
  */
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { decodeText } from "../../runtime/text.ts";
-import { parseUsers, type Protection } from "../access/basic_auth.ts";
 import type { ReplyFields } from "../problem.ts";
+import { parseUsers, type Protection } from "./basic_auth.ts";
 import { fillIn, type LineProblem, notUtf8, PathTable, placeholdersIn, readLines, strayColon } from "./path_table.ts";
 
 /** For how many paths the header fields are kept, and how many characters the values of one path may have. */

@@ -13,8 +13,8 @@ import type { Backend } from "../admin.ts";
 import { forEachFile } from "../change.ts";
 import { nameForms } from "../file_request.ts";
 import type { History } from "../history/history.ts";
-import { earlierVersions, holdsLivePast } from "../moves/earlier_names.ts";
-import { markPurged } from "../version_requests.ts";
+import { earlierVersions, holdsLivePast } from "../versions/earlier_names.ts";
+import { markPurged } from "../versions/version_requests.ts";
 
 /** The purge of one name, with its logs and earlier names. These come first, as only the file leads to them. */
 interface Purge {

@@ -21,8 +21,8 @@ import { type NamedFile, splitIntoFiles } from "../../storage/versions/named_fil
 import { nameForms, searchedForms } from "../file_request.ts";
 import { endOf } from "../folder.ts";
 import type { History, HistoryStore } from "../history/history.ts";
-import { isDatabase } from "../history/past_databases.ts";
-import { hasReplaced } from "../history/past_steps.ts";
+import { isDatabase } from "../versions/past_databases.ts";
+import { hasReplaced } from "../versions/past_steps.ts";
 
 /** The ending of a file that the web server sends in place of another one. */
 const compressedEnding = /\.(?:br|gz)$/;

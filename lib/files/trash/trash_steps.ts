@@ -1,6 +1,6 @@
 /** Plans a restore from the trash. */
 import type { DeletedFile, PlannedStep } from "../../protocol/requests.ts";
-import { stepTo } from "../history/past_steps.ts";
+import { stepTo } from "../versions/past_steps.ts";
 
 /**
  * The steps that bring back the deleted files of a place, and the names of those that come back only by name. Each step

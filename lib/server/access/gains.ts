@@ -6,7 +6,7 @@ import { findProtection } from "../../files/access/listed_readers.ts";
 import { SiteRules } from "../../files/access/site_rules.ts";
 import { sourcesOf } from "../../files/access/write_intent.ts";
 import type { FileChange, Files } from "../../files/backend.ts";
-import { earlierVersions } from "../../files/moves/earlier_names.ts";
+import { earlierVersions } from "../../files/versions/earlier_names.ts";
 import type { Share } from "../../protocol/http_replies.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isHiddenPath } from "../../protocol/records/guest_files.ts";

@@ -6,7 +6,7 @@
  * `ring undo` brings them back.
  */
 import type { ClientFile } from "../../files/client_file.ts";
-import { factsToRestore } from "../../files/history/past_steps.ts";
+import { factsToRestore } from "../../files/versions/past_steps.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";

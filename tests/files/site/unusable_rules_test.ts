@@ -1,7 +1,7 @@
 /** Rules that cannot be used are named, and the others go on working. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { Buffer } from "node:buffer";
-import { hasUser } from "../../../lib/files/access/basic_auth.ts";
+import { hasUser } from "../../../lib/files/site/basic_auth.ts";
 import { describeIgnored } from "../../../lib/files/site/path_table.ts";
 import { Redirects } from "../../../lib/files/site/redirects.ts";
 import { headersProblem, SiteHeaders } from "../../../lib/files/site/site_headers.ts";

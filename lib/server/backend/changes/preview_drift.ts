@@ -8,7 +8,7 @@
 import type { Drift } from "../../../files/admin.ts";
 import type { Files } from "../../../files/backend.ts";
 import type { PastFiles } from "../../../files/history/history.ts";
-import { haveSameContent } from "../../../files/history/past_steps.ts";
+import { haveSameContent } from "../../../files/versions/past_steps.ts";
 import { commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { foldersOf, isInternalFile } from "../../../protocol/records/name.ts";
 import { deployDepthOf, isMirrorCommand, originOf } from "../../../protocol/records/origin.ts";

@@ -12,7 +12,7 @@
  * | unchanged     | no record of it                | it is deleted, or moved elsewhere, before the rename     |
  * | changed       | another content, or none       | it moves without a state: it is a conflict or a new file |
  */
-import { effectOf } from "../../../files/place_end.ts";
+import { effectOf } from "../../../files/versions/place_end.ts";
 import { commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
 import { foldersOf, parentOf } from "../../../protocol/records/name.ts";

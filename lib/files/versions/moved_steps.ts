@@ -4,8 +4,8 @@ import { movedFrom } from "../../protocol/records/move.ts";
 import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { History } from "../history/history.ts";
-import { factsToRestore, haveSameContent, stepTo } from "../history/past_steps.ts";
 import { followedFileAt } from "./earlier_names.ts";
+import { factsToRestore, haveSameContent, stepTo } from "./past_steps.ts";
 
 /** The error for a time at which a file had another name, whose versions are gone. */
 export const forgottenNameText =

@@ -7,7 +7,7 @@ import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { BodyDamagedError, type BodyReader } from "../../storage/store.ts";
-import { stepUnder } from "../moves/moved_steps.ts";
+import { stepUnder } from "./moved_steps.ts";
 import type { PastFile } from "./past_steps.ts";
 
 /** The methods of a `History` that are needed here. */

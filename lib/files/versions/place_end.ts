@@ -11,15 +11,15 @@
  *
  * The last row is for S3, syncs and mirrors, where a folder is only the beginning of names.
  */
-import { markerNameOf } from "../protocol/internal_files/marker.ts";
-import { factOf } from "../protocol/records/facts.ts";
-import { movedFrom, movedTo } from "../protocol/records/move.ts";
-import { depthOf } from "../protocol/records/removal.ts";
-import { type FileRecord, purgedFolder } from "../ring/file_record.ts";
-import { type Stamp, stampLast, stampMillis } from "../ring/stamp.ts";
-import type { Store } from "../storage/store.ts";
-import { nameForms, searchedForms } from "./file_request.ts";
-import { readFiles } from "./history/history.ts";
+import { markerNameOf } from "../../protocol/internal_files/marker.ts";
+import { factOf } from "../../protocol/records/facts.ts";
+import { movedFrom, movedTo } from "../../protocol/records/move.ts";
+import { depthOf } from "../../protocol/records/removal.ts";
+import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
+import { type Stamp, stampLast, stampMillis } from "../../ring/stamp.ts";
+import type { Store } from "../../storage/store.ts";
+import { nameForms, searchedForms } from "../file_request.ts";
+import { readFiles } from "../history/history.ts";
 
 /** How many files of a folder are searched for one that proves that the folder is still the same. */
 const provingFilesMax = 100;

@@ -1,13 +1,13 @@
 /** Answers the requests about the older versions of one file: to read one, to restore one, and to purge all. */
-import { withFacts } from "../protocol/records/facts.ts";
-import { isLongerThan } from "../protocol/records/name.ts";
-import type { FileAnswer, HistoryRequest } from "../protocol/requests.ts";
-import { describeFile, type FileRecord, nameBytesMax, purgedFolder } from "../ring/file_record.ts";
-import { type Stamp, stampMillis } from "../ring/stamp.ts";
-import type { Answered } from "../storage/store.ts";
-import type { Files, Refusal } from "./backend.ts";
-import { nameForms, receiveFile, sourceOf } from "./file_request.ts";
-import { factsToRestore } from "./history/past_steps.ts";
+import { withFacts } from "../../protocol/records/facts.ts";
+import { isLongerThan } from "../../protocol/records/name.ts";
+import type { FileAnswer, HistoryRequest } from "../../protocol/requests.ts";
+import { describeFile, type FileRecord, nameBytesMax, purgedFolder } from "../../ring/file_record.ts";
+import { type Stamp, stampMillis } from "../../ring/stamp.ts";
+import type { Answered } from "../../storage/store.ts";
+import type { Files, Refusal } from "../backend.ts";
+import { nameForms, receiveFile, sourceOf } from "../file_request.ts";
+import { factsToRestore } from "./past_steps.ts";
 
 /** A version of a file. */
 interface Version {

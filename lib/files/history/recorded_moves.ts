@@ -12,7 +12,7 @@ import { forEachInTurns } from "../../runtime/turn.ts";
 import { sourcesOf } from "../access/write_intent.ts";
 import type { FileChange } from "../backend.ts";
 import { currentRequester } from "../client_changes.ts";
-import { followedMovesMax } from "./earlier_names.ts";
+import { followedMovesMax } from "../versions/earlier_names.ts";
 
 /** Reads the newest record of a name. After `ring gc`, its tombstone is among the versions. */
 type Look = (name: string) => FileRecord | undefined;

@@ -10,7 +10,7 @@ import { stampMillis } from "../../ring/stamp.ts";
 import { type NamedFile, splitIntoFiles } from "../../storage/versions/named_files.ts";
 import { compareStamps } from "../../storage/versions/version_rules.ts";
 import type { History } from "../history/history.ts";
-import type { PastFile } from "../history/past_steps.ts";
+import type { PastFile } from "./past_steps.ts";
 
 /** How many moves of one file are followed. An editor may add one with each of its 100 versions. */
 export const followedMovesMax = 256;
@@ -24,7 +24,9 @@ export interface Stay {
   readonly versions: readonly FileRecord[];
 }
 
-/** The stays of a file under earlier names, the nearest first. The search begins at the records `starts` of its name. */
+/**
+ * The stays of a file under earlier names, the nearest first. The search begins at the records `starts` of its name.
+ */
 export function findStays(
   past: Pick<History, "versions">,
   name: string,
