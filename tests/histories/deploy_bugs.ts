@@ -34,7 +34,7 @@ export const deployBugs: readonly PlantedBug[] = [
   {
     name: "a key undoes the owner's deploy",
     rule: "built",
-    file: "lib/files/access/key_undo.ts",
+    file: "lib/files/history/key_undo.ts",
     find: "origin.by === key.name && ",
     replace: "",
   },

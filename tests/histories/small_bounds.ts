@@ -71,7 +71,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "files/change.ts": { linesAtOnce: 2, changesAtOnce: 2 },
   "files/history/command_list.ts": { unlistedMax: 2 },
   "files/file_cache.ts": { cacheBytesMax: 4000, namesMax: 4 },
-  "files/history/history.ts": { readRecordsMax: 2 },
+  "files/versions/versions.ts": { readRecordsMax: 2 },
   "files/history/command_log.ts": { emptyReadsMax: 2, plannedAtOnce: 2 },
   "files/history/plan_answer.ts": { checkedAtOnce: 2 },
   "files/history/undo_plan.ts": { plannedMax: 2 },

@@ -2,6 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { History } from "../../lib/files/history/history.ts";
+import { UndoPlanner } from "../../lib/files/history/undo_plan.ts";
 import { commandId } from "../../lib/protocol/records/command_id.ts";
 import { MemoryStore } from "../../lib/storage/memory/memory_store.ts";
 import { testWithNet } from "../support/permission.ts";
@@ -34,7 +35,7 @@ testWithNet("the newest commands are read once while nothing changes", async () 
 
 testWithNet("a client learns that no version is lost while records are still put in place", async () => {
   // A store that is less than a second old is not certain that it has all versions since a command began.
-  using _old = replaceMethod(History.prototype, "isNoneLost", () => () => true);
+  using _old = replaceMethod(UndoPlanner.prototype, "isNoneLost", () => () => true);
   await using ring = await Ring.start();
   const command = commandId(Date.now());
   const options = { timeoutMs: 10_000, command: { command } };

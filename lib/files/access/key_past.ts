@@ -9,7 +9,7 @@ import { stampMillis } from "../../ring/stamp.ts";
 import { compareName } from "../../storage/store_rules.ts";
 import { thinnedTo } from "../../storage/versions/version_rules.ts";
 import type { StandIn } from "../backend.ts";
-import type { Past } from "../history/history.ts";
+import type { Past } from "../past.ts";
 import type { Key } from "./key.ts";
 
 /**

@@ -17,7 +17,7 @@ import { emptySha256, type FileRecord, pageRecordsMax } from "../../ring/file_re
 import { Turns } from "../../runtime/turn.ts";
 import type { ScanOptions } from "../../storage/store.ts";
 import { factsToRestore } from "../versions/past_steps.ts";
-import type { HistorySource } from "./history.ts";
+import type { HistorySource } from "./history_source.ts";
 
 /**
  * Whether the write of a marker has made an empty folder, or has removed a folder. Links and mirrors also mark folders

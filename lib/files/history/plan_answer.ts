@@ -7,7 +7,7 @@ import { stampMillis } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { findRecord } from "../find_file.ts";
 import { haveSameContent } from "../versions/past_steps.ts";
-import type { HistorySource } from "./history.ts";
+import type { HistorySource } from "./history_source.ts";
 import type { PlanPage } from "./plan_page.ts";
 
 /** How many files a plan looks for in buckets at the same time. */

@@ -15,7 +15,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { haveSameContent } from "../versions/past_steps.ts";
 import type { CommandLog, DatedCommand, FoundCommand } from "./command_log.ts";
-import type { HistorySource } from "./history.ts";
+import type { HistorySource } from "./history_source.ts";
 
 /** A command, with the stamp of its last write. */
 type Command = FoundCommand & Origin & { readonly stamp: Stamp };

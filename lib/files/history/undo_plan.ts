@@ -6,21 +6,23 @@ import { commandTime } from "../../protocol/records/command_id.ts";
 import { commandKindOf, isTyped, undoneBy } from "../../protocol/records/command_kind.ts";
 import { indexName, namesText, quoteText } from "../../protocol/records/name.ts";
 import { isMirrorCommand, mirrorSaveText, originOf } from "../../protocol/records/origin.ts";
-import type { HistoryRequest, PlanAnswer, PlannedStep } from "../../protocol/requests.ts";
+import type { PlanAnswer, PlannedStep } from "../../protocol/requests.ts";
 import { type FileRecord, newerOf, pageRecordsMax, purgedFolder } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { utcText } from "../../ring/utc_text.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { ScanOptions } from "../../storage/store.ts";
 import { formatLogCursor } from "../../storage/versions/version_rules.ts";
-import type { Key } from "../access/key.ts";
-import { assertMayUndo } from "../access/key_undo.ts";
+import type { KeyRights } from "../key_rights.ts";
+import type { Undoer, UndoRequest } from "../past.ts";
 import { haveSameContent, undoStep } from "../versions/past_steps.ts";
 import { isPurgedSince } from "../versions/version_requests.ts";
-import { CommandList } from "./command_list.ts";
+import type { HistoryStore } from "../versions/versions.ts";
+import { clockSkewMs, CommandList } from "./command_list.ts";
 import { type CommandLog, type DatedCommand, type FoundCommand, searchMs } from "./command_log.ts";
 import { undoFolderStep } from "./folder_steps.ts";
-import type { HistorySource, HistoryStore } from "./history.ts";
+import type { HistorySource } from "./history_source.ts";
+import { assertMayUndo } from "./key_undo.ts";
 import { type Client, isSameClient, lastCommandFileOf, lastCommandText } from "./last_commands.ts";
 import { answerPlan, refused } from "./plan_answer.ts";
 import { PlanPage } from "./plan_page.ts";
@@ -36,12 +38,8 @@ const plannedMax = 2000;
  */
 const skippedSavesMs = 600_000;
 
-export type UndoRequest = Omit<Extract<HistoryRequest, { type: "PLAN"; undo: string }>, "type">;
-
-/** The client of an undo: its `computer`, or its `key`. A key may undo only its own deploys (`key_undo.ts`). */
-export interface Undoer extends Pick<Client, "computer"> {
-  readonly key?: Key | undefined;
-}
+/** How long a request may be on its way, in milliseconds. */
+const transitMsMax = 1000;
 
 /** How to plan one page. */
 interface PageOptions extends Pick<Undoer, "key"> {
@@ -73,7 +71,7 @@ export class UndoPlanner {
   async plan(request: UndoRequest & Undoer, client: string): Promise<PlanAnswer> {
     const { undo, after, lost, key } = request;
     if (after !== "") return await this.#planOf({ id: undo, before: after }, { lost, key, isFirst: false });
-    if (this.#source.history.isNoneLost(request)) return new PlanPage().answer({ command: undo });
+    if (this.isNoneLost(request)) return new PlanPage().answer({ command: undo });
     const lack = await this.#source.history.findLack();
     if (lack !== undefined) return refused(409, lack);
     if (undo === "") return await this.#planOfLast({ by: client, computer: request.computer });
@@ -83,6 +81,13 @@ export class UndoPlanner {
     if (second === undefined) return await this.#planOf(only, { lost, key, isNamed: true });
     const ids = found.slice(0, 5).map(({ id }) => id).join(", ");
     return refused(409, `Several commands begin with ${undo}: ${ids}. Give more of the ID`);
+  }
+
+  /** Whether a client asks for the lost files of a command, and no version has been dropped since that began. */
+  isNoneLost({ undo, after, lost, ageMs }: UndoRequest): boolean {
+    if (!lost || undo === "" || after !== "") return false;
+    const begunAt = ageMs === undefined ? commandTime(undo) - clockSkewMs : Date.now() - ageMs - transitMsMax;
+    return this.#source.history.keptFrom() < begunAt;
   }
 
   async #planOf(command: FoundCommand, options: PageOptions = {}): Promise<PlanAnswer> {
@@ -321,7 +326,7 @@ function lostVersionsText(
 }
 
 /** A restore also reverts the work of others, and no key may run it. */
-function restoreAdvice(deploy: SiteDeploy, key: Key | undefined): string {
+function restoreAdvice(deploy: SiteDeploy, key: KeyRights | undefined): string {
   const files = deploy.folder === "" ? "the whole ring, also its private files" : "all files of the folder";
   return `${key === undefined ? "" : "let the owner "}restore ${files} (try --dry-run first): ${
     restoreCommandOf(deploy)

@@ -9,12 +9,13 @@ import type { DeletedFile, EmptyAnswer, EmptyRequest, ErrorAnswer, PurgedName } 
 import { nameBytesMax, pageOf, purgedFolder } from "../../ring/file_record.ts";
 import { type Stamp, stampLast } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
-import type { Backend } from "../admin.ts";
+import type { Files } from "../backend.ts";
 import { forEachFile } from "../change.ts";
 import { nameForms } from "../file_request.ts";
-import type { History } from "../history/history.ts";
 import { earlierVersions, holdsLivePast } from "../versions/earlier_names.ts";
 import { markPurged } from "../versions/version_requests.ts";
+import type { Versions } from "../versions/versions.ts";
+import type { Trash } from "./trash.ts";
 
 /** The purge of one name, with its logs and earlier names. These come first, as only the file leads to them. */
 interface Purge {
@@ -25,8 +26,13 @@ interface Purge {
 
 type Purged = Pick<DeletedFile, "record" | "deletion"> & Pick<PurgedName, "isEarlier">;
 
+type WithTrash = Versions & { readonly trash: Trash };
+
 /** Answers an EMPTY. */
-export async function emptyTrash(backend: Backend, request: EmptyRequest): Promise<EmptyAnswer | ErrorAnswer> {
+export async function emptyTrash(
+  backend: Files & { readonly past: WithTrash },
+  request: EmptyRequest,
+): Promise<EmptyAnswer | ErrorAnswer> {
   const lack = await backend.past.findLack();
   if (lack !== undefined) return { type: "ERROR", status: 503, error: lack };
   const page = await backend.past.trash.readNames(request);
@@ -60,7 +66,7 @@ export async function emptyTrash(backend: Backend, request: EmptyRequest): Promi
 }
 
 async function planPurge(
-  past: History,
+  past: WithTrash,
   { name, prefix, upTo = stampLast }: EmptyRequest & { name: string },
 ): Promise<Purge> {
   const { trash } = past;
@@ -80,7 +86,7 @@ async function planPurge(
 
 /** The temporary file of a save, if its document is deleted. It would be in the trash after the purge of that. */
 async function findSaved(
-  { trash }: History,
+  { trash }: WithTrash,
   { name, upTo }: { name: string; upTo: Stamp },
 ): Promise<Purged | undefined> {
   const [last] = trash.filesOf(name);
@@ -91,13 +97,13 @@ async function findSaved(
 }
 
 /** Adds the further deleted files that go with a name. */
-async function withOthers({ trash }: History, purged: PurgedName): Promise<PurgedName> {
+async function withOthers({ trash }: WithTrash, purged: PurgedName): Promise<PurgedName> {
   const { others } = await trash.findAll(purged.name);
   return others.length === 0 ? purged : { ...purged, otherSizes: others.map(({ record }) => record.size) };
 }
 
 /** Adds a deleted file, and those of its earlier names that have nothing else. */
-function addFile({ purged, skipped }: Purge, { past, file }: { past: History; file: Purged }): void {
+function addFile({ purged, skipped }: Purge, { past, file }: { past: WithTrash; file: Purged }): void {
   const { record: { name, size }, deletion, isEarlier } = file;
   // A later file may have been moved away from this name, and deleted.
   const [last] = past.versions(name);
@@ -114,6 +120,6 @@ function addFile({ purged, skipped }: Purge, { past, file }: { past: History; fi
   purged.push({ name, stamp, size, ...(isEarlier && { isEarlier }) });
 }
 
-function mayPurge(past: History, name: string): boolean {
+function mayPurge(past: WithTrash, name: string): boolean {
   return !nameForms(name).some((form) => isLongerThan(purgedFolder + form, nameBytesMax)) && !holdsLivePast(past, name);
 }

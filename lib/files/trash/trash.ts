@@ -20,23 +20,21 @@ import { compareName } from "../../storage/store_rules.ts";
 import { type NamedFile, splitIntoFiles } from "../../storage/versions/named_files.ts";
 import { nameForms, searchedForms } from "../file_request.ts";
 import { endOf } from "../folder.ts";
-import type { History, HistoryStore } from "../history/history.ts";
 import { isDatabase } from "../versions/past_databases.ts";
 import { hasReplaced } from "../versions/past_steps.ts";
+import type { Versions } from "../versions/versions.ts";
 
 /** The ending of a file that the web server sends in place of another one. */
 const compressedEnding = /\.(?:br|gz)$/;
 
 /** Reads the trash of one store. */
 export class Trash {
-  readonly #past: History;
-  readonly #read: <Value>(read: (store: HistoryStore) => Value) => Value;
+  readonly #past: Versions;
   /** Whether folders have files, as a cache for the pages of one list: each answer may skip many tombstones. */
   #usedFolders = new BoundedMap<string, boolean>(pageRecordsMax);
 
-  constructor(past: History, read: <Value>(read: (store: HistoryStore) => Value) => Value) {
+  constructor(past: Versions) {
     this.#past = past;
-    this.#read = read;
   }
 
   /** Answers a DELETED. */
@@ -90,7 +88,7 @@ export class Trash {
     }
     const names: string[] = [];
     for (const form of searchedForms(prefix).toSorted(compareName)) {
-      const versions = this.#read((store) => store.versions({ prefix: form, after, limit: pageRecordsMax }));
+      const versions = this.#past.read((store) => store.versions({ prefix: form, after, limit: pageRecordsMax }));
       names.push(...new Set(versions.map(({ name }) => name).filter((name) => !isInternalFile(name))));
       const last = versions.length < pageRecordsMax ? undefined : versions.at(-1)?.name;
       // Staged files and markers are among the versions, too.
@@ -131,7 +129,7 @@ export class Trash {
 
   #keptCopyOf({ contents: [record], end }: NamedFile): DeletedFile | undefined {
     if (end.type !== "deleted") return undefined;
-    return this.#read((store) => {
+    return this.#past.read((store) => {
       const ended = store.endOf(record) ?? 0;
       const isKept = ended > store.versionsExpired && hasReplaced(store, end.tombstone, record);
       return isKept ? { record, deletion: end.tombstone, until: Math.floor(ended + store.keepMs) } : undefined;
@@ -141,7 +139,7 @@ export class Trash {
   /** Whether a later file has had the name, and was deleted before this server stored it. */
   #lacksLater({ deletion }: DeletedFile): boolean {
     const later = this.#past.versions(deletion.name).filter(({ stamp }) => stamp >= deletion.stamp);
-    return this.#read((store) =>
+    return this.#past.read((store) =>
       later.some((record, index) => {
         const next = later[index - 1];
         return next !== undefined && store.replacedAt(record) === undefined && !hasReplaced(store, next, record);
@@ -159,7 +157,9 @@ export class Trash {
 
   /** The file that has this name now. */
   liveFile(name: string): FileRecord | undefined {
-    return this.#read((store) => nameForms(name).map((form) => store.look(form)).find((one) => one && !one.deleted));
+    return this.#past.read((store) =>
+      nameForms(name).map((form) => store.look(form)).find((one) => one && !one.deleted)
+    );
   }
 
   /** Whether a name is that of the log of a database, which may be encrypted. `travel-journal` may be a diary. */
@@ -173,7 +173,7 @@ export class Trash {
   /** The logs that a database has, or has had. */
   async logsOf(database: string): Promise<readonly string[]> {
     const logs: string[] = [];
-    for (const [name, { length }] of this.#read((store) => store.recordsOf(logsOf(database)))) {
+    for (const [name, { length }] of this.#past.read((store) => store.recordsOf(logsOf(database)))) {
       if (length > 0 && await this.isLog(name)) logs.push(name);
     }
     return logs;
@@ -187,7 +187,7 @@ export class Trash {
 
   #hasFiles(folder: string): boolean {
     const query = { prefix: folder, limit: 1, tombstones: false };
-    return this.#read((store) =>
+    return this.#past.read((store) =>
       ["", endOf(internalFolder)].some((after) =>
         store.scan({ ...query, after }).some((file) => !isInternalFile(file.name))
       )

@@ -9,8 +9,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { type NamedFile, splitIntoFiles } from "../../storage/versions/named_files.ts";
 import { compareStamps } from "../../storage/versions/version_rules.ts";
-import type { History } from "../history/history.ts";
-import type { PastFile } from "./past_steps.ts";
+import type { Past, PastFile } from "../past.ts";
 
 /** How many moves of one file are followed. An editor may add one with each of its 100 versions. */
 export const followedMovesMax = 256;
@@ -28,7 +27,7 @@ export interface Stay {
  * The stays of a file under earlier names, the nearest first. The search begins at the records `starts` of its name.
  */
 export function findStays(
-  past: Pick<History, "versions">,
+  past: Pick<Past, "versions">,
   name: string,
   { starts = past.versions(name) } = {},
 ): readonly Stay[] {
@@ -59,14 +58,14 @@ function pastOf(files: readonly NamedFile[]): readonly FileRecord[] {
 }
 
 /** The versions that a file has under other names, the newest first. */
-export function earlierVersions(past: Pick<History, "versions">, name: string): readonly FileRecord[] {
+export function earlierVersions(past: Pick<Past, "versions">, name: string): readonly FileRecord[] {
   const versions = findStays(past, name).flatMap((stay) => stay.name === name.normalize() ? [] : stay.versions);
   return [...new Map(versions.map((record) => [record.stamp + record.name, record])).values()].sort(compareStamps);
 }
 
 /** The state of a file at a time. A kept file of its own name comes before earlier names: editors save by a rename. */
 export function followedFileAt(
-  past: Pick<History, "versions" | "fileAt">,
+  past: Pick<Past, "versions" | "fileAt">,
   { name, at }: { readonly name: string; readonly at: number },
 ): PastFile {
   const own = past.fileAt(name, at);
@@ -82,7 +81,7 @@ export function followedFileAt(
 }
 
 /** Whether a name has versions of a file that exists under another name. */
-export function holdsLivePast(past: Pick<History, "versions">, name: string): boolean {
+export function holdsLivePast(past: Pick<Past, "versions">, name: string): boolean {
   const names = new Set([name]);
   for (const later of names) {
     const records = past.versions(later);

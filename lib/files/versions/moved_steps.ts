@@ -3,7 +3,7 @@ import { extname } from "node:path/posix";
 import { movedFrom } from "../../protocol/records/move.ts";
 import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import type { History } from "../history/history.ts";
+import type { Past } from "../past.ts";
 import { followedFileAt } from "./earlier_names.ts";
 import { factsToRestore, haveSameContent, stepTo } from "./past_steps.ts";
 
@@ -14,7 +14,7 @@ export const forgottenNameText =
 
 /** The step that puts a version under `name`, which may not be the name that it had. */
 export function stepUnder(
-  past: Pick<History, "versions">,
+  past: Pick<Past, "versions">,
   { name, version }: { readonly name: string; readonly version: FileRecord | undefined },
 ): PlannedStep | undefined {
   const records = past.versions(name);
@@ -28,7 +28,7 @@ export function stepUnder(
 
 /** Keeps a file that the restore of a folder would delete, if it cannot come back under its earlier name. */
 export function keepIfOnlyCopy(
-  past: Pick<History, "versions" | "fileAt">,
+  past: Pick<Past, "versions" | "fileAt">,
   { step, records, at }: { readonly step: PlannedStep; readonly records: readonly FileRecord[]; readonly at: number },
 ): PlannedStep {
   const deletesMoved = step.to === undefined && !step.lost && records.some(movedFrom);

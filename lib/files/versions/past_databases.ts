@@ -6,17 +6,11 @@ import { logsOf, startsLikeDatabase } from "../../protocol/records/sqlite_files.
 import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { BodyDamagedError, type BodyReader } from "../../storage/store.ts";
+import { BodyDamagedError } from "../../storage/store.ts";
+import type { Past } from "../past.ts";
 import { stepUnder } from "./moved_steps.ts";
-import type { PastFile } from "./past_steps.ts";
 
-/** The methods of a `History` that are needed here. */
-interface Past {
-  versions(name: string): readonly FileRecord[];
-  fileAt(name: string, at: number): PastFile;
-  endOf(version: FileRecord): number | undefined;
-  openBody(sha256: string): BodyReader | undefined;
-}
+type DatabasePast = Pick<Past, "versions" | "fileAt" | "endOf" | "openBody">;
 
 /**
  * The steps that make the logs of a database as they were at a time, in milliseconds since 1970. `former` is the name
@@ -26,7 +20,7 @@ interface Past {
  * log, or is no database.
  */
 export async function findLogSteps(
-  past: Past,
+  past: DatabasePast,
   { name, at, former = name }: { readonly name: string; readonly at: number; readonly former?: string | undefined },
 ): Promise<readonly PlannedStep[] | "forgotten" | undefined> {
   const formerOf = (log: string) => former + log.slice(name.length);
@@ -57,7 +51,7 @@ export const forgottenLogText =
   "`ring get` with --at downloads the database alone";
 
 /** Whether a version is an SQLite database that is not encrypted. */
-export async function isDatabase(past: Past, { sha256, size }: FileRecord): Promise<boolean> {
+export async function isDatabase(past: DatabasePast, { sha256, size }: FileRecord): Promise<boolean> {
   const body = size === 0 ? undefined : past.openBody(sha256);
   // Without the content, the logs beside the file are the only evidence.
   if (body === undefined) return size > 0;

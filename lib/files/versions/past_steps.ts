@@ -11,17 +11,12 @@ import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import type { Store } from "../../storage/store.ts";
+import type { PastFile } from "../past.ts";
 
 /** The methods of a store that tell which versions may have been dropped. */
 type KeptVersions = Pick<Store, "replacedAt" | "mayLack" | "versionsFrom">;
 
 type UndoStore = KeptVersions & Pick<Store, "look" | "scan" | "recordsOf">;
-
-/**
- * The state of a file at a time: its record, `"missing"` if there was none, `"forgotten"` if that is not known any
- * more.
- */
-export type PastFile = FileRecord | "missing" | "forgotten";
 
 /** A stamp that is further in the future than this, in milliseconds, is wrong. */
 const aheadMsMax = 60_000;

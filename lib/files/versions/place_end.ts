@@ -19,7 +19,7 @@ import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import { type Stamp, stampLast, stampMillis } from "../../ring/stamp.ts";
 import type { Store } from "../../storage/store.ts";
 import { nameForms, searchedForms } from "../file_request.ts";
-import { readFiles } from "../history/history.ts";
+import { readFiles } from "./versions.ts";
 
 /** How many files of a folder are searched for one that proves that the folder is still the same. */
 const provingFilesMax = 100;

@@ -1,11 +1,11 @@
 /** Finds the links and keys that read further files after a move, a copy or a restore. Plain uploads do not count. */
 import { Buffer } from "node:buffer";
-import type { Key } from "../../files/access/key.ts";
 import { listKeys } from "../../files/access/links.ts";
 import { findProtection } from "../../files/access/listed_readers.ts";
 import { SiteRules } from "../../files/access/site_rules.ts";
 import { sourcesOf } from "../../files/access/write_intent.ts";
 import type { FileChange, Files } from "../../files/backend.ts";
+import type { KeyRights } from "../../files/key_rights.ts";
 import { earlierVersions } from "../../files/versions/earlier_names.ts";
 import type { Share } from "../../protocol/http_replies.ts";
 import { factOf } from "../../protocol/records/facts.ts";
@@ -42,7 +42,7 @@ type Reader = Share & Readonly<Record<"now" | "after" | "former", readonly strin
 /** The gains of a change. A client with a `key` gets them as one, and only for the files that it may write. */
 export async function findGains(
   files: readonly FileChange[],
-  { backend, links, key }: { readonly backend: Files; readonly links: LinkEnds; readonly key: Key | undefined },
+  { backend, links, key }: { readonly backend: Files; readonly links: LinkEnds; readonly key: KeyRights | undefined },
 ): Promise<readonly Gain[]> {
   if (key?.isLink || !files.some((line) => line.moved || line.source || factOf(line, "restores"))) return [];
   const byPlace = new Map<string, Reader[]>();

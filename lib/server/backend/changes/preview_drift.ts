@@ -7,7 +7,7 @@
  */
 import type { Drift } from "../../../files/admin.ts";
 import type { Files } from "../../../files/backend.ts";
-import type { PastFiles } from "../../../files/history/history.ts";
+import type { PastFiles } from "../../../files/past.ts";
 import { haveSameContent } from "../../../files/versions/past_steps.ts";
 import { commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { foldersOf, isInternalFile } from "../../../protocol/records/name.ts";

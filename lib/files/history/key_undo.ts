@@ -14,15 +14,15 @@ import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Files } from "../backend.ts";
 import { ResourceError } from "../problem.ts";
-import type { Key } from "./key.ts";
+import type { KeyRights } from "../key_rights.ts";
 
 /** Throws a {@linkcode ResourceError} unless a key may undo this write. */
-export function assertMayUndo(key: Key, write: FileRecord): void {
+export function assertMayUndo(key: KeyRights, write: FileRecord): void {
   if (mayUndo(key, write)) return;
   throw new ResourceError(403, key.refuse("undo this: it can undo only its own deploys, in its folders").detail);
 }
 
-function mayUndo(key: Key, write: FileRecord): boolean {
+function mayUndo(key: KeyRights, write: FileRecord): boolean {
   const origin = originOf(write);
   return !key.isLink && origin.by === key.name && commandKindOf(origin).type === "deploy" && key.mayWrite(write.name) &&
     // A removed key may have had the same name.
@@ -34,7 +34,7 @@ function mayUndo(key: Key, write: FileRecord): boolean {
  */
 export function lineOfKeyUndo(
   line: ListedFile,
-  { key, files }: { readonly key: Key; readonly files: Pick<Files, "past"> },
+  { key, files }: { readonly key: KeyRights; readonly files: Pick<Files, "past"> },
 ): ListedFile | undefined {
   const { name, replaces } = line;
   const { stamp, undoes, name: earlier } = factOf(line, "restores") ?? {};
