@@ -7,10 +7,26 @@ import type { Mutant } from "../simulator/mutants/mutant.ts";
 /** All shortcuts. */
 export const shortcuts: readonly Mutant[] = [
   {
-    name: "connections to the ring's port prove the secret without TLS, as those of older releases do",
+    name: "connections to the ring's port prove the secret without TLS",
     file: "lib/protocol/wire/opening.ts",
     find: "credentials === undefined && party === undefined",
     replace: "credentials === undefined && party?.invitation === undefined",
+  },
+  {
+    name: "the ring's port accepts such connections",
+    file: "lib/server/ports/tls_acceptor.ts",
+    find: "if (!beginsTls(begun)) throw",
+    replace: `if (!beginsTls(begun) && isSelfSigned) {
+      const readBegun = (buffer) => {
+        Reflect.deleteProperty(this, "read");
+        Reflect.deleteProperty(this, "readChunk");
+        buffer.set(begun);
+        return Promise.resolve(begun.length);
+      };
+      Object.assign(this, { read: readBegun, readChunk: (buffer) => readBegun(buffer).then(() => begun) });
+      return void Object.defineProperty(this, "endPoint", { value: undefined });
+    }
+    if (!beginsTls(begun)) throw`,
   },
   {
     name: "the parts of an S3 upload may be small",
