@@ -488,12 +488,14 @@ Deno.test("all addresses of an IPv6 /64 count as one client", () => {
   assert(spent("::ffff:10.0.0.1").areTooMany({ client: "10.0.0.1", name }, 0));
 });
 
-Deno.test("the client whose minute began first is forgotten if there are too many clients", () => {
+Deno.test("the client that was silent longest is forgotten if there are too many clients", () => {
   const [attempts, ada] = [spent("10.0.0.1"), { client: "10.0.0.1", name: "ada" }];
   for (let client = 1; client < 1000; client++) {
     attempts.noteWrong({ client: `client-${client}`, name: "ada" }, 0);
   }
   assert(attempts.areTooMany(ada, 0));
   attempts.noteWrong({ client: "client-1000", name: "ada" }, 0);
+  assert(attempts.areTooMany(ada, 0));
+  for (let client = 1001; client <= 2000; client++) attempts.noteWrong({ client: `client-${client}`, name: "ada" }, 0);
   assert(!attempts.areTooMany(ada, 0));
 });
