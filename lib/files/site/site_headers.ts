@@ -115,9 +115,9 @@ export class SiteHeaders {
   constructor(text: string) {
     const problems: LineProblem[] = [];
     const flaws: LineProblem[] = [];
-    // Text with NUL is invalid, and nobody can tell which passwords it was meant to have.
-    if (text.includes("\0")) flaws.push({ line: 1, reason: notUtf8 });
-    this.hasPasswords = flaws.length > 0 || /basic[\W_]?auth/i.test(text);
+    // Text with NUL is invalid. It closes its folder only if it may have passwords: otherwise a site would go down.
+    this.hasPasswords = /basic[\W_]?auth/i.test(text.replaceAll("\0", ""));
+    if (this.hasPasswords && text.includes("\0")) flaws.push({ line: 1, reason: notUtf8 });
     const usable: Rule[] = [];
     let rule: Rule | undefined;
     let placeholders = 0;

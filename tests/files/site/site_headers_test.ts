@@ -100,7 +100,7 @@ Deno.test("passwords that protect nothing close the whole site", () => {
     [`X-A: 1\n${members}`, undefined],
     [Buffer.from(`# f\u00fcr Mitglieder\n${members}`, "latin1"), undefined],
     // Without passwords, everything else is only ignored.
-    [utf16("/assets/*\n  X-A: 1"), "UTF-8"],
+    [utf16("/assets/*\n  X-A: 1"), undefined],
     [Buffer.from("/caf\u00e9/*\n  X-A: 1", "latin1"), undefined],
     ["assets/*\n  X-A: 1", undefined],
     [utf16(members), "UTF-8"],
