@@ -17,11 +17,11 @@ export class Dismissal implements Job {
   }
 
   isDue(): boolean {
-    const { node, freshness } = this.#driver;
-    const onlyAt = node.goneHoldersOfDue;
+    const { known, freshness, members } = this.#driver;
+    const onlyAt = known.goneHolders;
     if (onlyAt.length === 0) return false;
     const isDismissed = (id: string) => isDismissedAt(this.#backend, id);
-    return isLackAccepted({ ...freshness.completeness, onlyAt }, { members: node.members, isDismissed });
+    return isLackAccepted({ ...freshness.completeness, onlyAt }, { members: members.all, isDismissed });
   }
 
   run(): void {

@@ -74,7 +74,7 @@ export class RelayedFeed {
 
   /** The first server that `RingFiles.listElsewhere` asks: a cursor of another one could be ahead of the list. */
   get #source(): Address | undefined {
-    const [self, ...others] = this.#options.driver.node.circle;
+    const [self, ...others] = this.#options.driver.members.circle;
     return self?.status === "joining" ? others.find(({ status }) => status === "alive")?.address : undefined;
   }
 

@@ -96,7 +96,7 @@ export class RingFiles implements ServedFolder {
       activity.refusals.note("room");
       return refusalForLack(lack, driver);
     }
-    const error = driver.node.putRefusal;
+    const error = driver.admission.putRefusal;
     return error === undefined ? undefined : { status: 503, error };
   }
 
@@ -176,7 +176,7 @@ export class RingFiles implements ServedFolder {
    */
   async listElsewhere(query: ListQuery): Promise<readonly FileRecord[] | undefined> {
     const { driver } = this.#options;
-    const [, ...others] = driver.node.circle;
+    const { others } = driver.members;
     const sources = others.filter(({ status }) => status === "alive").slice(0, sourcesMax);
     if (sources.length === 0 && driver.freshness.knowsAllNames && !isInternalFile(query.prefix ?? "")) {
       return driver.read((store) => scanShown(store, query));

@@ -24,6 +24,6 @@ export class DueLogKeeper implements Job {
 
   run(): void {
     this.hasPurge = false;
-    if (this.#log?.isBroken || !this.#driver.node.privateDue.isEmpty) this.#driver.handle({ type: "rewriteDue" });
+    if (this.#log?.isBroken || !this.#driver.known.privateDue.isEmpty) this.#driver.handle({ type: "rewriteDue" });
   }
 }

@@ -7,6 +7,8 @@
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import type { Node } from "../../ring/node.ts";
+import type { DueView } from "../../ring/repair/due_records.ts";
+import type { PrivateDueView } from "../../ring/repair/private_due.ts";
 import { isPermission } from "../../ring/repair/urgency.ts";
 import { BytesReader } from "../../storage/body.ts";
 import type { ComparedStore } from "../../storage/compared_pages.ts";
@@ -56,6 +58,39 @@ export class KnownFiles {
   /** The records that other servers get in a list of first files. */
   get listed(): ComparedStore {
     return this.#overlay.listed;
+  }
+
+  /** The due records of the files that visitors need. */
+  get due(): DueView {
+    return this.#node.due;
+  }
+
+  /** The due records of all other files. */
+  get privateDue(): PrivateDueView {
+    return this.#node.privateDue;
+  }
+
+  /** See `Node.goneHoldersOfDue`. */
+  get goneHolders(): Node["goneHoldersOfDue"] {
+    return this.#node.goneHoldersOfDue;
+  }
+
+  /** The private files that are out of reach, without those that are deleted. */
+  get lackingNames(): readonly string[] {
+    const { known, privateDue } = this.#node;
+    return privateDue.names.filter((name) =>
+      this.isOutOfReach(name) && (known.isUnconfirmed(name) || !known.newest(name, undefined)?.deleted)
+    );
+  }
+
+  /** Whether a name is due; without a name, whether any is. */
+  isDue(name?: string): boolean {
+    return name === undefined ? !this.#node.known.isEmpty : this.#node.known.has(name);
+  }
+
+  /** See `ServerState.isOutOfReach`. */
+  isOutOfReach(name?: string): boolean {
+    return name === undefined ? this.#node.hasPrivateDueOutOfReach : this.#node.isOutOfReach(name);
   }
 
   /** The record of a name that counts; `stored` is that of the disk. */

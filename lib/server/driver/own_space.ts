@@ -23,7 +23,7 @@ export class OwnSpace {
 
   /** Whether there is no space here: for new files, or for a file that other servers have. */
   get isFull(): boolean {
-    if (this.#withoutSpace.size > 0 && this.#driver.node.isCurrent) this.#withoutSpace.clear();
+    if (this.#withoutSpace.size > 0 && this.#driver.freshness.isAlive) this.#withoutSpace.clear();
     if (this.#withoutSpace.size === 0) this.#driver.reserve.isHoldingBack = false;
     // Asks the store first: only then does it check whether there is space again.
     return this.#store.isFull || this.#withoutSpace.size > 0;
@@ -31,7 +31,7 @@ export class OwnSpace {
 
   /** Notes that there was no space for a file that others may have, so that STATUS shows why this server lacks it. */
   noteLack({ record, body }: RecordWrite): void {
-    if (this.#driver.node.isFirstFile(record.name)) this.#driver.dueBodies.keep(record, body);
+    if (this.#driver.freshness.isFirstFile(record.name)) this.#driver.dueBodies.keep(record, body);
     this.unstoredWrites++;
     if (isStagedByMirror(record.name, record)) return this.report();
     if (this.#withoutSpace.size < namesWithoutSpaceMax) this.#withoutSpace.add(record.name);
@@ -53,6 +53,6 @@ export class OwnSpace {
 
   /** Tells the core when the disk is full, and when it is not any more. */
   report(isFull: boolean = this.isFull): void {
-    if (isFull !== this.#driver.node.full.has(this.#store.id)) this.#driver.queue({ type: "room", isFull });
+    if (isFull !== this.#driver.members.full.has(this.#store.id)) this.#driver.queue({ type: "room", isFull });
   }
 }

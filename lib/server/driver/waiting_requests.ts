@@ -7,6 +7,7 @@ import { nameError, quoteText } from "../../protocol/records/name.ts";
 import type { CollectAnswer, FileAnswer } from "../../protocol/requests.ts";
 import type { EffectOf } from "../../ring/effects.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import type { Node } from "../../ring/node.ts";
 import type { Elsewhere, FileRequest, RequestId } from "../../ring/step.ts";
 import { internalRefusal } from "../../runtime/internal_errors.ts";
 import { logger } from "../../runtime/log.ts";
@@ -25,13 +26,13 @@ interface Waiting {
 /** Passes requests to the core of one server, and returns their answers. */
 export class WaitingRequests {
   readonly #driver: Driver;
-  readonly #options: Pick<DriverOptions, "store" | "fetcher">;
+  readonly #options: Pick<DriverOptions, "store" | "fetcher"> & { readonly node: Node };
   readonly #requests = new Map<RequestId, Waiting>();
   readonly #collections = new Map<RequestId, (answer: CollectAnswer) => void>();
   readonly #repairs = new Map<RequestId, (lost: readonly string[] | undefined) => void>();
   #lastRequest: RequestId = 0;
 
-  constructor(driver: Driver, options: Pick<DriverOptions, "store" | "fetcher">) {
+  constructor(driver: Driver, options: Pick<DriverOptions, "store" | "fetcher"> & { readonly node: Node }) {
     this.#driver = driver;
     this.#options = options;
   }
@@ -125,7 +126,7 @@ export class WaitingRequests {
   async #passOn(answer: FileAnswer, elsewhere: Elsewhere): Promise<Answered> {
     const { type, item } = answer;
     const { record } = elsewhere;
-    const { due, known } = this.#driver.node;
+    const { due, known } = this.#options.node;
     const isDue = due.has(item);
     const body = (known.has(item) ? this.#driver.read((store) => store.openBody(record.sha256)) : undefined) ??
       await this.#options.fetcher.open(elsewhere);

@@ -27,6 +27,7 @@ import { logger } from "../../runtime/log.ts";
 import type { Job, Jobs } from "../jobs.ts";
 import { ServerError } from "../options.ts";
 import type { Dialler } from "./dialler.ts";
+import type { MemberList } from "./member_list.ts";
 
 /** How long to wait for an answer, in milliseconds. */
 const answerMsMax = 3000;
@@ -90,7 +91,7 @@ export interface GateOptions {
   readonly folder: string | undefined;
   readonly jobs: Pick<Jobs, "wake">;
   readonly dialler: Pick<Dialler, "dial" | "ask">;
-  readonly driver: Pick<Host, "handle"> & { readonly members: readonly Member[] };
+  readonly driver: Pick<Host, "handle"> & { readonly members: Pick<MemberList, "all"> };
   /** The status of this server. */
   readonly status: () => StatusAnswer;
   readonly onFatal: (error: ServerError) => void;
@@ -144,7 +145,7 @@ export class Gate implements Job {
   /** The answer to the INSERT of a newcomer that does not name its `release`, if it is too old. */
   async refuseNewcomer({ from, address, passes }: Insert): Promise<Refuse | undefined> {
     const { self, driver, dialler } = this.#options;
-    const isKnown = from === self || from === this.#silentNewcomer || driver.members.some(({ id }) => id === from);
+    const isKnown = from === self || from === this.#silentNewcomer || driver.members.all.some(({ id }) => id === from);
     if (passes !== undefined || isKnown) return undefined;
     const status = await dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax }).catch((error) => {
       // The core reports a newcomer that cannot be reached.
@@ -177,7 +178,7 @@ export class Gate implements Job {
 
   get #others(): readonly Member[] {
     const { self, driver } = this.#options;
-    return driver.members.filter(({ id }) => id !== self);
+    return driver.members.all.filter(({ id }) => id !== self);
   }
 
   #needsAnswer(member: Member): boolean {
@@ -187,7 +188,7 @@ export class Gate implements Job {
   }
 
   get #maySettle(): boolean {
-    if (this.#isSettled || this.#options.driver.members.length === 0) return false;
+    if (this.#isSettled || this.#options.driver.members.all.length === 0) return false;
     const areAllRecent = this.#others.every(({ id, status }) => status === "forgotten" || this.#recent.has(id));
     return areAllRecent || Date.now() - this.#since > settlingMs;
   }

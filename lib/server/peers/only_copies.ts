@@ -12,6 +12,7 @@ import { countText } from "../../runtime/counts.ts";
 import { logger } from "../../runtime/log.ts";
 import { nameOf } from "../../status/problem_words.ts";
 import type { Dialler } from "./dialler.ts";
+import type { MemberList } from "./member_list.ts";
 
 /**
  * How long the others may be without progress, in milliseconds. A full server tries again within the shorter time. The
@@ -34,8 +35,7 @@ const log = logger("fetch");
 /** Dependencies of {@linkcode OnlyCopies}. */
 export interface OnlyCopiesOptions {
   readonly status: () => StatusAnswer;
-  /** The other live members. */
-  readonly others: () => readonly Member[];
+  readonly members: Pick<MemberList, "others">;
   readonly dialler: Pick<Dialler, "ask">;
   /** How many chunks of large bodies other servers have fetched from this one. */
   readonly sentChunks: () => number;
@@ -91,7 +91,7 @@ export class OnlyCopies {
   }
 
   async #findGap(): Promise<Gap | undefined> {
-    const others = this.#options.others();
+    const { others } = this.#options.members;
     if (others.length === 0 || others.some(({ status }) => status === "alive")) return undefined;
     const statuses = await Promise.all(others.map((member) => this.#ask(member)));
     const own = this.#options.status();

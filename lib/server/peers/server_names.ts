@@ -21,6 +21,7 @@ import { logger } from "../../runtime/log.ts";
 import { ifFound, replaceFile } from "../../storage/system/data_directory.ts";
 import type { Job, Jobs } from "../jobs.ts";
 import type { Dialler } from "./dialler.ts";
+import type { MemberList } from "./member_list.ts";
 
 /** How long to wait for an answer, in milliseconds. */
 const answerMsMax = 3000;
@@ -38,8 +39,7 @@ export interface ServerNamesOptions {
   readonly folder?: string | undefined;
   readonly jobs: Jobs;
   readonly dialler: Pick<Dialler, "ask">;
-  /** All members, including those that are down. */
-  readonly members: () => readonly Member[];
+  readonly members: MemberList;
   /** The gate also remembers this over a restart, and without a name. */
   readonly versionIfTooOld: (id: MemberId) => string | undefined;
 }
@@ -67,6 +67,7 @@ export class ServerNames implements Job {
 
   constructor(options: ServerNamesOptions) {
     this.#options = options;
+    options.members.subscribe(this);
     const path = this.#path = options.folder && `${options.folder}/server-names.json`;
     this.#saved = (path && ifFound(() => Deno.readTextFileSync(path))) ?? "{}";
     for (const [id, name] of Object.entries(parseFields(this.#saved))) {
@@ -91,19 +92,19 @@ export class ServerNames implements Job {
     return page === undefined || !this.#options.hasPage() ? member : { ...member, page };
   }
 
-  /** Asks the live members whose names may have changed. Call this whenever the circle changes. */
-  refresh(): void {
+  /** Asks the live members whose names may have changed. */
+  handleCircle(): void {
     this.#hasChanged = this.#options.name !== undefined;
     void this.#options.jobs.wakeEarly(this);
   }
 
   isDue(): boolean {
-    return this.#hasChanged || this.#options.members().some((member) => this.#needsAnswer(member));
+    return this.#hasChanged || this.#options.members.all.some((member) => this.#needsAnswer(member));
   }
 
   async run(signal: AbortSignal): Promise<void> {
     this.#hasChanged = false;
-    const members = this.#options.members();
+    const members = this.#options.members.all;
     if (members.length === 0) return;
     const ids = new Set(members.map(({ id }) => id));
     for (const id of this.#known.keys()) if (!ids.has(id)) this.#known.delete(id);

@@ -21,7 +21,7 @@ export const dueFileBugs: readonly PlantedBug[] = [
     name: "a server that knows the names of its due files refuses all lists",
     rule: "unaffected",
     file: "lib/server/backend/own_state.ts",
-    find: "if (completeness.onlyAt.every(({ id }) => node.knowsNamesAt(id))) return false;",
+    find: "if (freshness.knowsNamesAt(completeness.onlyAt)) return false;",
     replace: "",
   },
   {

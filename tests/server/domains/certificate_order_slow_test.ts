@@ -35,7 +35,7 @@ class Server implements AsyncDisposable {
       pollMs,
       driver: {
         freshness: { isCurrentOrFull: true },
-        node: { circle: [{ id: backend.id }] },
+        members: { circle: [{ id: backend.id }] },
         handleError: (_, error) => {
           throw error;
         },

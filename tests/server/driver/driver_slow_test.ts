@@ -3,6 +3,7 @@ import { assert, assertEquals } from "@std/assert";
 import { encodeList } from "../../../lib/protocol/change_list.ts";
 import { changeListType, changeName, emptySha256, stagingFolder } from "../../../lib/ring/file_record.ts";
 import { checkIntervalDefaultMs, lateMsMax } from "../../../lib/ring/membership/failure_detector.ts";
+import { Node } from "../../../lib/ring/node.ts";
 import { collectRecordsMax } from "../../../lib/ring/repair/tombstone_gc.ts";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { forgetVisitors, nextTurn, noteVisitor } from "../../../lib/runtime/turn.ts";
@@ -12,6 +13,7 @@ import { Driver } from "../../../lib/server/driver/driver.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
 import { Peers } from "../../../lib/server/peers/peers.ts";
 import { batchWritesMax } from "../../../lib/server/driver/write_queue.ts";
+import { MemberList } from "../../../lib/server/peers/member_list.ts";
 import { Activity, Refusals } from "../../../lib/status/traffic/activity.ts";
 import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { StoreFailedError } from "../../../lib/storage/store.ts";
@@ -44,7 +46,7 @@ class Fixture implements AsyncDisposable {
       this.batches.push(batch.length);
       return write(batch);
     };
-    const dialler = new Dialler();
+    const [dialler, members] = [new Dialler(), new MemberList()];
     const peers = new Peers({ dialler, onDistrust: () => {}, refusals: new Refusals() });
     const transfers = new BodyTransfers({
       self: store.id,
@@ -52,7 +54,7 @@ class Fixture implements AsyncDisposable {
       store,
       dialler,
       refusals: new Refusals(),
-      others: () => [],
+      members,
     });
     this.driver = new Driver({
       isForVisitors: () => true,
@@ -68,8 +70,7 @@ class Fixture implements AsyncDisposable {
       peers,
       fetcher: new Fetcher(dialler, transfers),
       activity: new Activity(),
-      onCircle: () => {},
-      onList: () => {},
+      members,
       onStop: () => {},
       onFatal: (error) => this.failures.push(error),
     });
@@ -112,10 +113,10 @@ Deno.test({
     };
     const reading = accepted.read(new Uint8Array(1)).then(() => inputs.push("read"));
     const wake = Promise.withResolvers<void>();
-    driver.node.step = () => {
+    using _ = replaceMethod(Node.prototype, "step", () => () => {
       wake.resolve();
       return [];
-    };
+    });
     // Not awaited here: the timer could fire meanwhile, in time.
     const writing = sender.write(body);
     // Blocks the event loop until the timer of the core is late.
@@ -209,11 +210,11 @@ Deno.test("Driver begins the time limit of a change when the last one is in plac
   await driver.request({ ...put(stagingFolder + list.sha256), ...list, body: bytes });
   assert(driver.writes.isApplyingChange);
   const stepsLeft: number[] = [];
-  const step = driver.node.step.bind(driver.node);
-  driver.node.step = (input, now) => {
-    if (input.type === "request") stepsLeft.push(steps);
-    return step(input, now);
-  };
+  using _ = replaceMethod(Node.prototype, "step", (step) =>
+    function (this: Node, input, now) {
+      if (input.type === "request") stepsLeft.push(steps);
+      return step.call(this, input, now);
+    });
   const { answer } = await driver.request({ type: "CHANGE", item: changeName, list });
   assertEquals([answer.status, stepsLeft], [200, [0]]);
 });

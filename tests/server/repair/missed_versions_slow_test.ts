@@ -11,6 +11,7 @@ import { bytesOf, inline, sha256Of } from "../../storage/sample.ts";
 import { eventually } from "../../support/eventually.ts";
 import { needs } from "../../support/permission.ts";
 import { TestClock } from "../../support/test_clock.ts";
+import { membersWith } from "../peers/fake_members.ts";
 import { ip, Ring, untilAlive } from "../ring.ts";
 
 const large = 100_000;
@@ -170,7 +171,7 @@ Deno.test({
       driver: {
         writes: { finishSteps: () => Promise.resolve() },
         freshness: { isCurrent: true },
-        node: { circle: [memberOf("A"), { ...memberOf("B"), address }] },
+        members: membersWith(() => [{ ...memberOf("B"), address }]),
         read: (read) => read(store),
       },
       dialler: {
@@ -221,7 +222,7 @@ Deno.test({
         driver: {
           writes: { finishSteps: () => Promise.resolve() },
           freshness: { isCurrent: true },
-          node: { circle: [memberOf("A"), { ...memberOf("B"), address }] },
+          members: membersWith(() => [{ ...memberOf("B"), address }]),
           read: (read) => read(store),
         },
         dialler: new Dialler(),
@@ -250,7 +251,7 @@ Deno.test("a server that is alive before the other one still fetches the version
         looks += 1;
         return { isCurrent: node.circle[0]?.status === "alive" };
       },
-      node,
+      members: membersWith(() => node.circle.slice(1), () => node.circle[0] ?? memberOf("A")),
       read: (read) => read(store),
     },
     dialler: { dial: () => Promise.reject(new Error("B does not answer yet")) },

@@ -34,6 +34,7 @@ import { isPart } from "../../../storage/store_rules.ts";
 import { fullError } from "../../../storage/system/disk_error.ts";
 import { isStaged } from "../../../storage/versions/version_rules.ts";
 import type { Dialler } from "../dialler.ts";
+import type { MemberList } from "../member_list.ts";
 import { needAtOthers } from "./announced_need.ts";
 import { BodyConnections } from "./body_connections.ts";
 import { BodyFetches, type FetchTask, type Outcome } from "./body_fetches.ts";
@@ -104,10 +105,7 @@ export interface BodyTransfersOptions {
   readonly refusals: Refusals;
   /** How long the received part of a body is kept after an interruption, in milliseconds; a minute if absent. */
   readonly partialBodyMs?: number | undefined;
-  /** The live members other than this server, from its successor on. */
-  readonly others: () => readonly Member[];
-  /** Whether the other servers should fetch the parts of uploads, instead of receiving them at once. */
-  readonly arePartsLagging?: () => boolean;
+  readonly members: MemberList;
 }
 
 /** Receives, sends and fetches the large bodies of one server. */
@@ -128,6 +126,7 @@ export class BodyTransfers {
 
   constructor(options: BodyTransfersOptions) {
     this.#options = options;
+    options.members.subscribe(this);
     this.#connections = new BodyConnections(options.dialler, options.refusals);
     this.#partialBodies = new PartialBodies(options.partialBodyMs);
     this.#known = new KnownBytes(options.store);
@@ -149,7 +148,7 @@ export class BodyTransfers {
     chunks: AsyncIterable<Uint8Array>,
     { name, size, transfer, ...file }: NewFile,
   ): Promise<ReceivedBody> {
-    const { self, boot, store, arePartsLagging } = this.#options;
+    const { self, boot, store, members } = this.#options;
     const upload = `${self}-${boot}-${++this.#count}`;
     // A part of an upload of S3 or tus does not say how many will follow.
     const [{ following }, isInParts] = [file, file.isInParts || isPart({ name })];
@@ -162,7 +161,7 @@ export class BodyTransfers {
       const passed = needAtOthers(store, { size: rest, following });
       const fresh = { name: upload, size, following, forPreview: passed.forPreview, isInParts, passed };
       if (transfer) return await this.#receiveTransfer(chunks, { ...fresh, transfer });
-      const isPassedOn = !file.isKnown && !(isPart({ name }) && arePartsLagging?.());
+      const isPassedOn = !file.isKnown && !(isPart({ name }) && members.arePartsLagging);
       return { ...await this.receive(chunks, { ...fresh, visited: [], isPassedOn }), ...(isPassedOn && { upload }) };
     }
     const body = new GrowingBody(store, { size, isList });
@@ -311,15 +310,15 @@ export class BodyTransfers {
 
   /** Opens a connection to the next server on the circle before there is a body for it. */
   #prepareNext(): void {
-    const [next] = this.#options.others();
+    const [next] = this.#options.members.others;
     if (next !== undefined) void this.#connections.prepare(next.address);
   }
 
   async #receive(chunks: AsyncIterable<Uint8Array>, body: GrowingBody, upload: Upload): Promise<StoredBody> {
-    const { store, others } = this.#options;
+    const { store, members } = this.#options;
     const { name, visited, source, label, isPassedOn = true } = upload;
     const isFromClient = visited.length === 0;
-    const members = others().map(({ id }) => id);
+    const earlier = members.others.map(({ id }) => id);
     // A part is being sent already. If that has failed, the next server fetches the rest.
     const begun = body.size === 0 ? this.#send(body, upload) : undefined;
     try {
@@ -329,8 +328,8 @@ export class BodyTransfers {
       // The record must not overtake the body.
       await begun;
       // A server that has joined meanwhile has not received the upload, and would wait for it.
-      if (others().some(({ id }) => !members.includes(id))) {
-        await this.#send(GrowingBody.stored(store, stored), { ...upload, visited: members });
+      if (members.others.some(({ id }) => !earlier.includes(id))) {
+        await this.#send(GrowingBody.stored(store, stored), { ...upload, visited: earlier });
       }
       return stored;
     } catch (error) {
@@ -339,7 +338,7 @@ export class BodyTransfers {
       } else if (isFromClient) {
         await body.abort();
         this.#sendNothing(upload);
-      } else if (others().some(({ id }) => id === visited[0])) {
+      } else if (members.others.some(({ id }) => id === visited[0])) {
         this.#partialBodies.keep(name, body, visited[0]);
       } else {
         // The server that would have sent the record is gone.
@@ -354,7 +353,7 @@ export class BodyTransfers {
   /** The servers to which an upload may go next, in order. */
   #receivers({ visited, isPassedOn = true }: Upload): readonly Member[] {
     if (!isPassedOn) return [];
-    return this.#options.others().filter(({ id }) => !visited.includes(id));
+    return this.#options.members.others.filter(({ id }) => !visited.includes(id));
   }
 
   /**
@@ -421,7 +420,7 @@ export class BodyTransfers {
 
   #limitStall({ upload: { source, visited }, isAwaited }: Arrival): void {
     if (source === undefined || !isAwaited) return;
-    const isLive = this.#options.others().some(({ id }) => id === visited.at(-1));
+    const isLive = this.#options.members.others.some(({ id }) => id === visited.at(-1));
     source.stallMs = isLive ? uploadStallMs * visited.length : orphanStallMs;
   }
 }

@@ -11,7 +11,7 @@ const secret = new Secret(Secret.generate());
 
 /** The notes of a server in a ring with a member at 10.0.0.1. */
 function openUses(): SecretUses {
-  const driver = { node: { members: [{ id: "a", address: "10.0.0.1:4043" }] } } as unknown as Driver;
+  const driver = { members: { all: [{ id: "a", address: "10.0.0.1:4043" }] } } as unknown as Driver;
   const secrets = new RingSecrets(secret, undefined);
   return new SecretUses({ folder: undefined, secrets, driver, disclosures: {} as Disclosures, isNew: true });
 }

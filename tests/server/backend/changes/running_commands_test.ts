@@ -4,6 +4,7 @@ import { withFacts } from "../../../../lib/protocol/records/facts.ts";
 import { stampZero } from "../../../../lib/ring/stamp.ts";
 import { RunningCommands, silentMs } from "../../../../lib/server/backend/changes/running_commands.ts";
 import { inline } from "../../../storage/sample.ts";
+import { membersWith } from "../../peers/fake_members.ts";
 
 const command = "0000000001";
 const [firstId, secondId] = ["0".repeat(32), "1".repeat(32)];
@@ -30,7 +31,7 @@ class Pair {
       self,
       hasStaged,
       jobs: { wake: () => Promise.resolve() },
-      others: () => this.link === "dead" ? [] : [{ id, address: "" }],
+      members: membersWith(() => this.link === "dead" ? [] : [{ id, address: "" }]),
       onChange() {},
       now: () => this.#now,
       dialler: {

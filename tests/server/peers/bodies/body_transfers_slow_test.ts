@@ -9,6 +9,7 @@ import { eventually } from "../../../support/eventually.ts";
 import { needs } from "../../../support/permission.ts";
 import { TestClock } from "../../../support/test_clock.ts";
 import { type Behaviour, FakeSource, fetchAnswer } from "../../fake_source.ts";
+import { membersWith } from "../fake_members.ts";
 
 const net = needs("net");
 
@@ -31,7 +32,7 @@ function start(behave?: Behaviour, { isAlone = false } = {}) {
     store,
     dialler: new Dialler(),
     refusals: new Refusals(),
-    others: () => behave === undefined || isAlone ? [] : [member, { ...member, id: creator }],
+    members: membersWith(() => behave === undefined || isAlone ? [] : [member, { ...member, id: creator }]),
   });
   return {
     /** The next server joins the ring. */

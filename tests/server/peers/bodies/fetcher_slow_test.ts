@@ -16,6 +16,7 @@ import { eventually } from "../../../support/eventually.ts";
 import { needs } from "../../../support/permission.ts";
 import { replaceMethod } from "../../double.ts";
 import { FakeSource, fetchAnswer, type SourceConnection } from "../../fake_source.ts";
+import { membersWith } from "../fake_members.ts";
 
 const net = needs("net");
 
@@ -60,7 +61,7 @@ function startFetcher() {
     store,
     dialler,
     refusals: new Refusals(),
-    others: () => [uploader],
+    members: membersWith(() => [uploader]),
   });
   const fetcher = new Fetcher(dialler, transfers);
   const late = Promise.withResolvers<never>();

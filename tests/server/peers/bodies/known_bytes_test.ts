@@ -5,6 +5,7 @@ import { partName } from "../../../../lib/protocol/internal_files/names.ts";
 import { withFacts } from "../../../../lib/protocol/records/facts.ts";
 import { BodyTransfers } from "../../../../lib/server/peers/bodies/body_transfers.ts";
 import { Dialler } from "../../../../lib/server/peers/dialler.ts";
+import { MemberList } from "../../../../lib/server/peers/member_list.ts";
 import { Refusals } from "../../../../lib/status/traffic/activity.ts";
 import { MemoryStore } from "../../../../lib/storage/memory/memory_store.ts";
 import { recordOf, upload } from "../../../storage/sample.ts";
@@ -36,7 +37,7 @@ for (
     });
     const store = new MemoryStore();
     const options = { self: store.id, boot: "1", store, dialler: new Dialler(), refusals: new Refusals() };
-    const transfers = new BodyTransfers({ ...options, others: () => [] });
+    const transfers = new BodyTransfers({ ...options, members: new MemberList() });
     try {
       for (const [index, body] of here.entries()) {
         if (body === undefined) continue;
