@@ -31,8 +31,8 @@ const timeDigits = 17;
 export const ceilingMs = 1000;
 
 /**
- * How far the ceiling is ahead of the wall clock at most, unless a stamp is further ahead, in milliseconds. Older
- * releases always saved it so far ahead.
+ * How far the ceiling is ahead of the wall clock at most, unless a stamp is further ahead, in milliseconds. A stored
+ * one may always be so far ahead.
  */
 export const ceilingAheadMsMax = 10_000;
 

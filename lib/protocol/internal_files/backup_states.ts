@@ -25,9 +25,7 @@ const lateIntervals = 1.5;
 export const intervalsMax = 5;
 
 /** The reasons why a backup needs attention. */
-export const backupTroubles = ["failed", "late"] as const;
-
-export type BackupTrouble = typeof backupTroubles[number];
+export type BackupTrouble = "failed" | "late";
 
 /** A folder that gets backups. All times are in milliseconds since 1970, by the clock of a server. */
 export interface ListedBackup extends BackupReport {
@@ -45,8 +43,6 @@ export interface ListedBackup extends BackupReport {
   readonly intervalMs?: number;
   /** The last few of these times, the newest first, without those within one day. */
   readonly intervalsMs?: readonly number[];
-  /** Only in stored lists: the trouble that was sent to the webhook since the last complete backup. */
-  readonly told?: BackupTrouble;
 }
 
 /** Why a backup needs attention at the time `now`; `undefined` if all is well. */

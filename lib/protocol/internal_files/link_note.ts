@@ -2,8 +2,7 @@
  * The notes of a link: say that its file or folder is gone, has come back, or has moved
  * (`lib/server/access/link_ends.ts`).
  *
- * A link has a note for each place that it has opened. The note for the place in its key has a file of its own. Older
- * servers read only that file, so for them a link that has moved has ended.
+ * A link has a note for each place that it has opened. The note for the place in its key has a file of its own.
  */
 import { isStamp, type Stamp } from "../../ring/stamp.ts";
 import { nameError } from "../records/name.ts";

@@ -25,14 +25,7 @@ import {
 } from "../field.ts";
 import { isLongerThan } from "../records/name.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
-import {
-  backupsMax,
-  backupTroubles,
-  currentBackups,
-  intervalsMax,
-  isSameFolder,
-  type ListedBackup,
-} from "./backup_states.ts";
+import { backupsMax, currentBackups, intervalsMax, isSameFolder, type ListedBackup } from "./backup_states.ts";
 
 /** The most mirrors in the list. Those with a key are dropped first, and then those that were seen longest ago. */
 export const mirrorsMax = 100;
@@ -185,7 +178,6 @@ const readBackup = objectOf(
     intervalsMs: listOf(readCount, intervalsMax),
     periodMs: readCount,
     held: readText,
-    told: oneOf(backupTroubles),
     computerId: readLabel,
     computer: readText,
   },

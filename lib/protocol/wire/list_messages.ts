@@ -136,5 +136,4 @@ export const listAnswers = {
 };
 
 export type ListAnswer = Message<typeof listAnswers, "LIST">;
-export type BodiesAnswer = Message<typeof listAnswers, "BODIES">;
 export type WatchAnswer = Message<typeof listAnswers, "WATCH">;

@@ -86,7 +86,5 @@ export const pieceAnswers = {
   READ: objectOf({ status, size: readBodySize }),
 };
 
-export type PieceRequest = Message<typeof pieceRequests>;
 export type OfferAnswer = Message<typeof pieceAnswers, "OFFER">;
 export type PiecesAnswer = Message<typeof pieceAnswers, "PIECES">;
-export type ReadAnswer = Message<typeof pieceAnswers, "READ">;
