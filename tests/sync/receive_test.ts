@@ -21,7 +21,7 @@ const bodies = new Map(
 const status = {
   type: "STATUS",
   status: 200,
-  version: "0.1.0",
+  version: "2.0.0",
   id: "0".repeat(32),
   address: "127.0.0.1:1",
   members: [],

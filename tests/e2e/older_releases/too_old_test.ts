@@ -5,7 +5,7 @@ import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Machine, ringCommand, type ServerProcess } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
-import { programIn, unpackProgram } from "./release.ts";
+import { commandFor, programIn, unpackProgram } from "./release.ts";
 
 const refusal =
   /runs ring 1\.2\.0, which is too old .* Keep ring 1\.2\.0 on this machine, or install it again; 1\.4\.0/;
@@ -143,6 +143,26 @@ testServers("a lone server upgrades directly", async (servers) => {
   await old.stop("SIGTERM");
   await servers.next(4043).waitForLine(/^ring /);
   assertStringIncludes((await servers.ask(4043, "status")).stdout, "All is well");
+});
+
+testServers("a newcomer learns from a server of 1.4.0 that a hidden member is too old", async (servers) => {
+  const { machine } = servers;
+  const [first, hidden] = await servers.oldPair("--hidden");
+  await first.stop("SIGTERM");
+  await Deno.mkdir(machine.path("last"));
+  await unpackProgram({ directory: machine.path("last") }, "bd75c9a2");
+  const flags = ["--port", "4043", "--secret-file", "secret", "--name", "last"];
+  const last = machine.spawnServer(flags, { program: commandFor(machine.path("last/ring.js")) });
+  await untilJoined([last, hidden]);
+  await eventually(async () => /:4044 +too old/.test((await servers.ask(4043, "status")).stdout));
+  const newcomer = servers.next(4045, "--prev-port", "4043");
+  await assertStops(newcomer, refusal);
+  assert(!newcomer.isListening);
+
+  // The last server that is too old may skip 1.4.0.
+  assertEquals((await servers.check(4044)).code, 0);
+  await hidden.stop("SIGTERM");
+  await untilJoined([last, servers.next(4044)]);
 });
 
 testServers("a server that was upgraded while it was cut off yields to the old one", async (servers) => {
