@@ -13,6 +13,7 @@ import metadata from "../../package.json" with { type: "json" };
 import { scripts as completionScripts } from "../cli/completion/scripts.ts";
 import { packagedProgram } from "../cli/service/systemctl.ts";
 import { fixedUnit, mirrorTemplateUnit } from "../cli/service/systemd_units.ts";
+import { lastRelease, upgradeRefusal } from "../protocol/wire/last_release.ts";
 import { serviceFolder } from "../runtime/system/service_files.ts";
 import { makeManPage } from "./man_page.ts";
 import type { ProgramFiles } from "./program_files.ts";
@@ -40,6 +41,8 @@ export async function writeDebianPackage(folder: string, options: DebianOptions)
   const data = await dataFiles(options);
   const sums = [...data].map(([path, content]) => `${hash("md5", content, "hex")}  ${path}\n`).join("");
   const control = new Map([["control", describe(data, options)], ["md5sums", sums]]);
+  const refusal = upgradeRefusal({ id: "", address: "", name: "$name", version: "$version" });
+  control.set("preinst", await fillScript("debian/preinst", { LAST_RELEASE: lastRelease, REFUSAL: refusal }));
   for (const name of ["postinst", "prerm", "postrm"]) control.set(name, await readOwn(name));
   const members = [
     arMember("debian-binary", Buffer.from("2.0\n")),

@@ -26,10 +26,11 @@ import { liveThroughYears } from "./years.ts";
 
 const files = await makeProgramFiles(builtReach());
 const manual = Deno.readTextFileSync(new URL("../../../docs/tutorials/home.md", import.meta.url));
+const architecture = Deno.build.arch === "aarch64" ? "arm64" : "amd64";
 const mainProcess = "systemctl show --property=MainPID --value ring";
 
 /** Types the blocks of the manual, each on the machine that its first line names. Returns the outputs by the lines. */
-async function typeManual(machines: Readonly<Record<string, DebianMachine>>, architecture: string) {
+async function typeManual(machines: Readonly<Record<string, DebianMachine>>) {
   const outputs = new Map<string, string>();
   for (const [, place = "", lines = ""] of manual.matchAll(/^```sh\n# (.*?)\n(.*?)\n```$/gms)) {
     const chosen = Object.entries(machines).filter(([name]) => place.includes(name) || place === "on all three");
@@ -52,9 +53,8 @@ async function typeManual(machines: Readonly<Record<string, DebianMachine>>, arc
   return outputs;
 }
 
-/** Builds the package in a folder, and sets up the three machines of the manual. `add` boots a further one. */
-async function followManual(town: Town, folder: TempDirectory) {
-  const architecture = Deno.build.arch === "aarch64" ? "arm64" : "amd64";
+/** Builds the package in a folder. `add` boots a machine that has its file. */
+async function buildPackage(town: Town, folder: TempDirectory) {
   const runtime = Deno.readFileSync(Deno.execPath());
   const deb = await writeDebianPackage(folder.path, { architecture, files, runtime, level: 1 });
   const add = async (name: string, address: string) => {
@@ -62,13 +62,19 @@ async function followManual(town: Town, folder: TempDirectory) {
     await machine.put(`${folder.path}/${deb}`, `/home/ada/${deb}`);
     return machine;
   };
+  return { deb, add };
+}
+
+/** Sets up the three machines of the manual. */
+async function followManual(town: Town, folder: TempDirectory) {
+  const { deb, add } = await buildPackage(town, folder);
   const rented = await add("rented", "203.0.113.7");
   const home = await add("home", "192.168.1.10");
   const laptop = await add("laptop", "192.168.1.20");
   await laptop.type(`mkdir -p site Documents Pictures/summer
     for name in site/index.html Documents/tax.txt Pictures/summer/a.jpg; do echo $name >$name; done`);
   await home.type("sudo mkdir /mnt/disk /mnt/backup");
-  const outputs = await typeManual({ rented, home, laptop }, architecture);
+  const outputs = await typeManual({ rented, home, laptop });
   return { rented, home, laptop, deb, add, outputs };
 }
 
@@ -259,21 +265,77 @@ Deno.test("the owner hears of a closed port, and not of a reboot or an upgrade",
   await watchSite({ rented, home, away }, { town, deb });
 });
 
-Deno.test("a service of a824f753 is upgraded, and gets the new units", async (t) => {
+Deno.test("apt keeps the package of 1.2.0 while another such server runs", async (t) => {
   using folder = new TempDirectory();
-  await unpackProgram({ directory: folder.path }, "a824f753");
+  await unpackProgram({ directory: folder.path }, "bf8c8f81");
+  await using town = await Town.open();
+  const { deb, add } = await buildPackage(town, folder);
+  const [rented, home] = [await add("rented", "203.0.113.7"), await add("home", "192.168.1.10")];
+  await Promise.all([rented, home].map(async (machine) => {
+    // The package of 1.2.0: the same layout, with its program.
+    await machine.put(`${folder.path}/ring.js`, "/home/ada/ring.js");
+    await machine.type(
+      `dpkg-deb -R ${deb} old && rm old/DEBIAN/{preinst,md5sums} && cp ring.js old/usr/lib/ring/old.js &&
+      sed -i 's/^Version: .*/Version: 1.2.0/' old/DEBIAN/control &&
+      sed -i 's|^run .*|DENO_DIR=/dev/null/deno exec /usr/lib/ring/deno run -qA --unstable-net /usr/lib/ring/old.js "$@"|' \\
+        old/usr/bin/ring && dpkg-deb --root-owner-group -Znone -b old old.deb && sudo apt install -y ./old.deb`,
+    );
+  }));
+  await rented.type("sudo ring service --install --ip 203.0.113.7 --public --site www/");
+  await rented.type("echo a >a && sudo ring put a --as www/a");
+  const invitation = /\S+\/\w{36}/.exec(await rented.type("sudo ring invite"))?.[0];
+  await home.type(`sudo ring service --install --join ${invitation}`);
+  const install = `sudo apt install -y ./${deb}`;
+  const state = `ring --version; dpkg-query -Wf '\${Status} \${Version}\\n' ring-server; ${mainProcess}`;
+  const isServed = () => home.until("curl -fs http://203.0.113.7:8043/a");
+
+  await t.step("it refuses on both sides of the router", async () => {
+    for (const [machine, other] of [[rented, "home"], [home, "rented"]] as const) {
+      await machine.until(`[ "$(sudo ring status --json | grep -o '"version":"1.2.0"' | wc -l)" = 3 ]`);
+      const before = await machine.type(state);
+      const { code, output } = await machine.tryTyping(install);
+      assertStringIncludes(output, `${other} runs ring 1.2.0, which is too old`);
+      assertEquals([code === 0, await machine.type(state)], [false, before]);
+    }
+    await isServed();
+  });
+
+  await t.step("the new program finds the server behind the router, too", async () => {
+    const { output } = await rented.tryTyping(`dpkg-deb -x ${deb} new &&
+      sudo new/usr/lib/ring/deno run -A new/usr/lib/ring/start.js upgrade --check --data /var/lib/ring/ring-data/4043`);
+    assertStringIncludes(output, "home runs ring 1.2.0, which is too old");
+  });
+
+  await t.step("a hidden server that was off is stopped, until it has the new package", async () => {
+    await home.cutPower();
+    await rented.until("sudo ring status | grep -w dead");
+    await rented.type(install);
+    await home.boot();
+    await home.until("sudo journalctl -u ring | grep 'too old for its ring'");
+    const status = await rented.until("sudo ring status | grep -A9 'home runs ring 1.2.0, which is too old'");
+    assert(!status.includes("forget"), status);
+    await isServed();
+    await home.type(install);
+    await rented.until(`[ "$(sudo ring status | grep -cw alive)" = 2 ]`);
+  });
+});
+
+Deno.test("a lone service of 1.2.0 with the unit of a824f753 is upgraded, and gets the new units", async (t) => {
+  using folder = new TempDirectory();
+  await unpackProgram({ directory: folder.path }, "bf8c8f81");
   await writeSelfExtracting({ files, runtime: Deno.execPath(), output: `${folder.path}/new` });
   await using town = await Town.open();
   const machine = await town.add("old", "203.0.113.9");
   await machine.put(Deno.execPath(), "/opt/deno");
   await machine.put(`${folder.path}/ring.js`, "/opt/old.js");
   await machine.put(`${folder.path}/new`, "/opt/new");
+  await machine.put(new URL("a824f753.service", import.meta.url).pathname, "/opt/ring.service");
   const script = (path: string, line: string) =>
     machine.type(`printf '#!/bin/sh\\n%s\\n' '${line}' | sudo tee ${path} && sudo chmod 755 ${path}`);
   await script("/usr/local/bin/ring", 'RING_PROGRAM=/usr/local/bin/ring exec /opt/deno run -A /opt/old.js "$@"');
   const flags = "--ip 203.0.113.9 --domain 203.0.113.9 --agree";
   const hasFile = async () => assertEquals(await machine.type("sudo ring get a"), "a\n");
-  await machine.type(`ring service --ip 203.0.113.9 --public | sudo tee /etc/systemd/system/ring.service &&
+  await machine.type(`sudo tee /etc/systemd/system/ring.service </opt/ring.service &&
     sudo useradd --system ring && sudo systemctl enable --now ring && echo a >a`);
   await machine.until("sudo ring put a");
 

@@ -43,7 +43,7 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map(
     "simulator": "storage protocol ring",
     "teaching/grade": "runtime/system simulator",
     "teaching/lab": "teaching/grade simulator storage protocol ring page/shared status",
-    "build": "cli files/photos cli/start runtime/system",
+    "build": "cli files/photos cli/start runtime/system protocol",
   }).map(([layer, others]) => [layer, others.split(" ")]),
 );
 
