@@ -6,7 +6,7 @@ import type { Condition, Problem } from "../../lib/protocol/requests.ts";
 import { hideAddress } from "../../lib/ring/address.ts";
 import { readPage } from "../support/manual_pages.ts";
 import { needs } from "../support/permission.ts";
-import { type Difference, healthWith } from "./seen_servers.ts";
+import { type Difference, healthWith, memberOf } from "./seen_servers.ts";
 
 const dayMs = 86_400_000;
 const now = 30 * dayMs;
@@ -56,6 +56,13 @@ const differences: readonly Difference[] = [
   { dropped: { versions: 2, bytes: 10, lastAt: now } },
 ];
 
+/** A ring in which only the second server knows that the third one is too old. */
+const withTooOld: Readonly<Record<string, Difference>> = {
+  a: {},
+  b: { members: [memberOf("a"), memberOf("b"), { ...memberOf("c", "dead"), version: "1.2.0" }] },
+  c: { status: "dead" },
+};
+
 /** A problem with each title that the status has. */
 function allProblems(): Problem[] {
   const a: Difference = { condition: { since: {}, webhook: { state: "none" } } };
@@ -64,6 +71,7 @@ function allProblems(): Problem[] {
     ...differences.map((b) => healthWith({ a, b }, { now })),
     healthWith({ b: { completeness: lacking }, c: { status: "dead" } }),
     healthWith({ b: { completeness: lacking, condition: named }, c: { status: "dead" } }),
+    healthWith(withTooOld),
     healthWith({ a, b: {} }, { areDifferent: true }),
     healthWith({ a }, { flawedHeaders: [{ name: "_headers", since: 0, reason: "line 1", closesAll: true }] }),
     ...[{}, { state: "stuck", stuckCount: 1 } as const, { folderGoneAt: 0 }, { secretMark: "old" }].map((fields) =>
@@ -86,6 +94,12 @@ Deno.test("the manual's table has the words of each problem, and no others", nee
     assertEquals(titles.filter((title) => !quotes.some((quote) => title.includes(quote))), [], `${kind}: not quoted`);
     assertEquals(quotes.filter((quote) => !titles.some((title) => title.includes(quote))), [], `${kind}: never said`);
   }
+});
+
+Deno.test("a server that is too old is to be upgraded, and not forgotten", () => {
+  const [problem] = healthWith(withTooOld).problems;
+  assertEquals(problem?.title, "c:4043 runs ring 1.2.0, which is too old");
+  assertNotMatch(problem?.steps.join() ?? "", /forget/);
 });
 
 Deno.test("a command for a service is advised only on the condition that there is one", () => {
