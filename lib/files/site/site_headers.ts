@@ -223,6 +223,14 @@ export class SiteHeaders {
     return undefined;
   }
 
+  /** The paths of all rules whose passwords match a decoded path, also if another rule decides; none if it is public. */
+  matchingPaths(path: string): readonly string[] {
+    const protection = this.protectionOf(path);
+    if (protection === undefined) return [];
+    if (protection.fallbackIn !== undefined) return [protection.path];
+    return this.#rulesWithUsers(path).flatMap((rule) => rule.users === undefined ? [] : rule.path);
+  }
+
   /** The innermost rule that says `! Basic-Auth` for a decoded path, as a protection without users. */
   exceptionFor(path: string): Protection | undefined {
     const rules = this.#rulesWithUsers(path).filter(({ users }) => users === undefined);
