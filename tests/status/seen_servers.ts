@@ -7,7 +7,7 @@ import { stampZero } from "../../lib/ring/stamp.ts";
 
 /** The differences of a server from one that is alive, and has all 600 files. */
 export interface Difference
-  extends Partial<Pick<StatusAnswer, "files" | "bytes" | "readOnly" | "condition" | "dropped">> {
+  extends Partial<Pick<StatusAnswer, "members" | "files" | "bytes" | "readOnly" | "condition" | "dropped">> {
   readonly status?: ListedMember["status"];
   readonly completeness?: Partial<CompletenessReport>;
   readonly address?: string;
