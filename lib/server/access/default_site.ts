@@ -3,8 +3,7 @@
  * never at the start: an empty server may be the replacement that the servers of an existing ring are about to join,
  * and the setting would take their site offline. Until then, a server that is up to date only reports and enforces it.
  */
-import type { Backend } from "../../files/admin.ts";
-import type { Refused } from "../../files/backend.ts";
+import type { Files, Refused } from "../../files/backend.ts";
 import { withoutRequester } from "../../files/client_changes.ts";
 import { endOf } from "../../files/folder.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
@@ -25,14 +24,17 @@ const unknown: Refused = { status: 503, error: "This server cannot find out yet 
 
 /** Applies and stores the default for one server. */
 export class DefaultSite {
-  readonly #backend: Backend;
+  readonly #backend: Pick<Files, "server" | "list" | "changeFiles">;
   readonly #driver: Driver;
   /** `undefined` if this server has no default, or has seen that the ring is in use. */
   #site: string | undefined;
   /** Settles when the default is stored. All writes wait for it, and so keep their order. */
   #storing: Promise<Refused | undefined> | undefined;
 
-  constructor(backend: Backend, { driver, site }: { readonly driver: Driver; readonly site: string | undefined }) {
+  constructor(
+    backend: Pick<Files, "server" | "list" | "changeFiles">,
+    { driver, site }: { readonly driver: Driver; readonly site: string | undefined },
+  ) {
     this.#backend = backend;
     this.#driver = driver;
     this.#site = site;

@@ -1,9 +1,8 @@
 /** The files of the ring itself, as a folder: each server has all of them on its disk, or asks the others. */
 import { refuseHeaders } from "../../files/access/site_rules.ts";
-import type { ListQuery, NameOptions, ReceivedBody, Refusal, WriteRequest } from "../../files/backend.ts";
-import { folderConflict, isAscii, lookForms, type NewFile, requestForms } from "../../files/file_request.ts";
+import type { ListQuery, NameOptions, ReceivedBody, Refusal } from "../../files/backend.ts";
+import { folderConflict, lookForms, type NewFile, requestForms } from "../../files/file_request.ts";
 import { endOf } from "../../files/folder.ts";
-import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isInternalFile } from "../../protocol/records/name.ts";
 import type { ClientAnswer, ClientRequest } from "../../protocol/requests.ts";
 import type { Address } from "../../ring/address.ts";
@@ -20,7 +19,6 @@ import {
 } from "../../storage/store.ts";
 import type { ServedFolder } from "../buckets/served_folder.ts";
 import { describeProtection, refusalForLack } from "../driver/space_refusals.ts";
-import type { ServerBackend } from "./backend.ts";
 import type { FolderParts } from "./folders.ts";
 
 /** How many records are read at a time while a list skips tombstones, if the store cannot search. */
@@ -40,13 +38,11 @@ const log = logger("fetch");
 /** All files that are not in a mounted folder. */
 export class RingFiles implements ServedFolder {
   readonly hasRecords = true;
-  readonly #backend: ServerBackend;
   readonly #options: FolderParts;
   /** The PUTs that are not answered yet. */
   readonly #puts = new Set<FileRequest>();
 
-  constructor(backend: ServerBackend, options: FolderParts) {
-    this.#backend = backend;
+  constructor(options: FolderParts) {
     this.#options = options;
   }
 
@@ -54,21 +50,11 @@ export class RingFiles implements ServedFolder {
     return lookForms(name, (form) => this.#options.driver.look(form));
   }
 
-  async request(asked: FileRequest, options?: NameOptions): Promise<Answered> {
-    const ask = this.#backend.withOrigin(asked, options);
+  async request(ask: FileRequest, options?: NameOptions): Promise<Answered> {
     const { type, item } = ask;
-    if (type === "GET") return await requestForms(this.#options.driver, ask);
+    if (type === "GET" || type === "DELETE") return await requestForms(this.#options.driver, ask);
     if (type === "CHANGE") return this.#explain(await requestForms(this.#options.driver, ask));
-    const write = () => this.#write(ask, options);
-    // Most files have the key of their object as their name, and are not in the index.
-    if (isAscii(item) && placeOf(item) === item) return await write();
-    return await this.#backend.objects.update([{ ...ask, name: item }], write);
-  }
-
-  async #write(ask: WriteRequest, options?: NameOptions): Promise<Answered> {
-    const { type, item } = ask;
-    if (type === "DELETE") return await requestForms(this.#options.driver, ask);
-    const found = this.#conflict(item, options) ?? refuseHeaders(this.#backend, { name: item, ...ask });
+    const found = this.#conflict(item, options) ?? refuseHeaders(this.#options.driver, { name: item, ...ask });
     // Most writes do not wait here, and so keep their order.
     const refusal = found instanceof Promise ? await found : found;
     if (refusal !== undefined) return { answer: { type, item, ...refusal } };

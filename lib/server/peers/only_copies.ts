@@ -11,6 +11,7 @@ import type { Member } from "../../ring/membership/member.ts";
 import { countText } from "../../runtime/counts.ts";
 import { logger } from "../../runtime/log.ts";
 import { nameOf } from "../../status/problem_words.ts";
+import type { Activity } from "../../status/traffic/activity.ts";
 import type { Dialler } from "./dialler.ts";
 import type { MemberList } from "./member_list.ts";
 
@@ -34,11 +35,10 @@ const log = logger("fetch");
 
 /** Dependencies of {@linkcode OnlyCopies}. */
 export interface OnlyCopiesOptions {
-  readonly status: () => StatusAnswer;
+  readonly backend: { status(): StatusAnswer };
   readonly members: Pick<MemberList, "others">;
   readonly dialler: Pick<Dialler, "ask">;
-  /** How many chunks of large bodies other servers have fetched from this one. */
-  readonly sentChunks: () => number;
+  readonly activity: Pick<Activity, "sentChunks">;
 }
 
 /** The server that lacks the fewest files of this one. */
@@ -94,7 +94,7 @@ export class OnlyCopies {
     const { others } = this.#options.members;
     if (others.length === 0 || others.some(({ status }) => status === "alive")) return undefined;
     const statuses = await Promise.all(others.map((member) => this.#ask(member)));
-    const own = this.#options.status();
+    const own = this.#options.backend.status();
     const counts = statuses.map((status) => countLacking(status, own));
     const files = Math.min(...counts);
     const index = counts.indexOf(files);
@@ -106,7 +106,9 @@ export class OnlyCopies {
       await this.#ask(best, { leavesBytes: Math.max(0, own.bytes - (statuses[index]?.bytes ?? 0)) });
     }
     // A full server fetches files for its visitors, too.
-    const mark = `${statuses.map((status) => status?.files)} ${isFull ? "" : `${files} ${this.#options.sentChunks()}`}`;
+    const mark = `${statuses.map((status) => status?.files)} ${
+      isFull ? "" : `${files} ${this.#options.activity.sentChunks}`
+    }`;
     return { server: nameOf(best), files, isFull, mark };
   }
 
