@@ -6,11 +6,11 @@ import { needs } from "../../support/permission.ts";
 
 const lib = fileURLToPath(new URL("../../../lib/", import.meta.url));
 
-/** The modules whose code a module loads at its start. Imports of only types do not count. */
+/** The modules whose code a module loads at its start. Imports of only types count in `files/` alone. */
 function importsOf(path: string, source: string): readonly string[] {
-  const statements = source.matchAll(/^(?:import|export) (?!type )([^;"]*)"(\.[^"]+\.ts)";/gm);
+  const statements = source.matchAll(/^(?:import|export) ([^;"]*)"(\.[^"]+\.ts)";/gm);
   return statements
-    .filter(([, names = ""]) => !/^\{(\s*type [^,}]+,?)+\s*\} from $/.test(names))
+    .filter(([, names = ""]) => /^files[/\\]/.test(path) || !/^type |^\{(\s*type [^,}]+,?)+\s*\} from $/.test(names))
     .map(([, , specifier = ""]) => join(dirname(path), specifier))
     .toArray();
 }
@@ -27,11 +27,12 @@ function findCircle(imports: ReadonlyMap<string, readonly string[]>): readonly s
   return [...imports.keys()].flatMap((path) => search(path, []));
 }
 
-Deno.test("a circle of imports is found, unless one of them is only of types", () => {
+Deno.test("a circle of imports is found, unless one of them is only of types and outside files/", () => {
   const circleWith = (source: string) => findCircle(new Map([["a.ts", ["b.ts"]], ["b.ts", importsOf("b.ts", source)]]));
   assertEquals(circleWith('import { type A, a } from "./a.ts";'), ["a.ts", "b.ts"]);
   assertEquals(circleWith('import type { A } from "./a.ts";'), []);
   assertEquals(circleWith('import { type A, type B } from "./a.ts";'), []);
+  assertEquals(importsOf("files/b.ts", 'import type { A } from "./a.ts";'), [join("files", "a.ts")]);
 });
 
 Deno.test({

@@ -72,6 +72,16 @@ const floors: ReadonlyMap<string, readonly string[]> = new Map([
     "jobs.ts",
     "options.ts",
   ]],
+  ["files", [
+    "admin.ts",
+    "history uploads",
+    "access trash",
+    "site versions",
+    "*",
+    "backend.ts",
+    "past.ts",
+    "client_file.ts key_rights.ts problem.ts",
+  ]],
   ["storage", ["disk", "*"]],
 ]);
 

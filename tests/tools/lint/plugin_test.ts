@@ -219,6 +219,12 @@ const cases: readonly Case[] = [
   },
   {
     rule: "import-direction",
+    file: "lib/files/versions/versions.ts",
+    refused: ['import type { x } from "../history/history.ts";', 'import { x } from "../site/redirects.ts";'],
+    allowed: ['import { x } from "../change.ts";', 'import type { x } from "../backend.ts";'],
+  },
+  {
+    rule: "import-direction",
     file: "lib/files/change.ts",
     refused: ['import type { X } from "../web/http/reply.ts";'],
     allowed: ['import { x } from "../status/traffic/activity.ts";'],
