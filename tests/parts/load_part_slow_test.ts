@@ -44,7 +44,7 @@ Deno.test("a failure names its test file, and takes no other test with it", need
   const part = [`import { loadPart } from "${tests}parts/load_part.ts";`, ...loads].join("\n");
   Deno.writeTextFileSync(`${directory.path}/part.ts`, part);
   const { stdout } = await new Deno.Command(Deno.execPath(), {
-    args: ["test", "--no-check", "--no-config", "-A", ...sanitizers, "part.ts"],
+    args: ["test", "--no-check", `--config=${new URL("../deno.json", tests).pathname}`, "-A", ...sanitizers, "part.ts"],
     cwd: directory.path,
     env: { NO_COLOR: "1" },
   }).output();

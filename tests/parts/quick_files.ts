@@ -117,6 +117,7 @@ await loadPart({
   "tests/protocol/wire/frame_test.ts": () => import("../protocol/wire/frame_test.ts"),
   "tests/protocol/wire/handshake_test.ts": () => import("../protocol/wire/handshake_test.ts"),
   "tests/protocol/wire/invitation_test.ts": () => import("../protocol/wire/invitation_test.ts"),
+  "tests/protocol/wire/last_release_test.ts": () => import("../protocol/wire/last_release_test.ts"),
   "tests/protocol/wire/opening_test.ts": () => import("../protocol/wire/opening_test.ts"),
   "tests/protocol/wire/secret_test.ts": () => import("../protocol/wire/secret_test.ts"),
   "tests/protocol/wire/stall_test.ts": () => import("../protocol/wire/stall_test.ts"),

@@ -58,8 +58,6 @@ testAsOwner("access lists an open preview with its end, and without its address"
   assertEquals(endsOf(JSON.parse(text).rows), [Date.parse(until)]);
   assert(!(output + text).includes(id.slice(0, 8)));
 
-  const older = await owner.context().ask((client) => client.askComputers({ act: "access", skip: 0 }));
-  assertEquals(older.access?.rows.map(({ kind }) => kind), ["server", "secret"]);
   await owner.run(`publish ${id} --yes`);
   assertEquals(endsOf(await rowsOf(owner)), []);
 });

@@ -15,7 +15,7 @@ testWithoutSite("a mirror on Windows names each file that it cannot get or send"
   await owner.run("put ~/linux/");
   owner.save({ "a/aux.c": "4", "a/why?/a.txt": "5" });
   using _ = withWindowsNames();
-  await owner.mirrorOnce("~/a --from /");
+  await owner.mirrorOnce("~/a --to /");
   // A restart finds them again.
   const output = await owner.mirrorOnce("~/a");
   assertMatch(output, /equal with the ring, except for 4 that are stuck/);
@@ -28,7 +28,7 @@ testWithoutSite("a mirror on Windows names each file that it cannot get or send"
 
 testWithoutSite("a mirror that is copied to Windows deletes no file that got lost", async (owner) => {
   owner.save({ "a/12:30.txt": "1", "a/plain.txt": "2" });
-  await owner.mirrorOnce("~/a --from /");
+  await owner.mirrorOnce("~/a --to /");
   owner.save({ "a/12:30.txt": undefined });
   using _ = withWindowsNames();
   assertMatch(await owner.mirrorOnce("~/a"), /12:30.txt stays only in the ring/);

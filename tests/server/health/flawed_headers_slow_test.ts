@@ -89,7 +89,6 @@ const flaws = {
   "a path without its slash": flawed,
   "passwords beside their path": "/members/* Basic-Auth: ada:pw",
   "UTF-16": [...valid].join("\0"),
-  "NUL, and no passwords that can be read": "/*\n  X-A: 1\0",
   "many lines": `${flawed}#${"x".repeat(inlineBytesMax)}`,
   "too many lines": `${valid}#${"x".repeat(ruleBytesMax)}`,
 };

@@ -34,7 +34,7 @@ testWithoutSite("a deploy spares what is private, or from a mirror or a link, an
   await putAs(owner, "album/mine.jpg", "put");
   await putWith(owner, "news/b.jpg", await owner.addKey({ name: "script", ...rights }));
   owner.save({ "shared/a.txt": "a" });
-  await owner.mirrorOnce("~/shared --from docs/");
+  await owner.mirrorOnce("~/shared --to docs/");
   await putAs(owner, "docs/phone.txt", "put");
   owner.save({ "site/old.html": undefined, "site/members": undefined });
   owner.save({ "site/inner/old.txt": undefined, "site/draft.txt": undefined });
@@ -168,7 +168,7 @@ const fates: readonly [what: string, left: string[], act: (owner: Owner) => Prom
   ["a restore of a backup", ["docs/a.txt"], async (owner) => {
     await owner.run("backup ~/backup");
     await owner.run("purge docs/a.txt");
-    await owner.run("restore / --from ~/backup");
+    await owner.run("restore / --to ~/backup");
   }],
   ["a deploy that had it unchanged", [], async (owner) => {
     await owner.run("get / -o ~/all");

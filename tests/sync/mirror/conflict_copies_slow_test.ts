@@ -44,14 +44,14 @@ async function saveInBoth(owner: Owner, { flags, seconds }: { flags: string; sec
 
 for (const [seconds, loser, winner] of [[60, "of a", "of b"], [-60, "of b", "of a"]] as const) {
   testWithoutSite(`private mirrors all get the change ${loser}, which has lost`, async (owner) => {
-    await saveInBoth(owner, { flags: "--private --from docs/", seconds });
+    await saveInBoth(owner, { flags: "--private --to docs/", seconds });
     for (const folder of "ab") assertEquals(textsIn(owner, folder), [loser, winner]);
     await owner.assertFiles({ private: [...await owner.names()] });
   });
 
   testWithoutSite(`no site shows the change ${loser}, which has lost`, async (owner) => {
     owner.save({ "b/.ringignore": "*\n!*.html\n" });
-    await saveInBoth(owner, { flags: "--from /", seconds });
+    await saveInBoth(owner, { flags: "--to /", seconds });
     assertEquals(textsIn(owner, "b"), [loser, winner]);
     await owner.run("sync ~/b/");
     assertEquals(await owner.names(), ["plan.html"]);
@@ -98,7 +98,7 @@ Deno.test("the copy of another machine's file has the name of the server there",
 testAsOwner("the copy of a joined computer's own file has the name of its join", async (owner) => {
   const laptop = await Laptop.join(owner, "adas-laptop");
   owner.save({ "a/plan.txt": "first" });
-  for (const folder of "ab") await owner.mirrorOnce(`~/${folder} --private --from docs/`);
+  for (const folder of "ab") await owner.mirrorOnce(`~/${folder} --private --to docs/`);
   owner.save({ "a/plan.txt": "of a", "b/plan.txt": "of b" });
   Deno.utimeSync(owner.path("b/plan.txt"), new Date(), Date.now() / 1000 - 60);
   await owner.mirrorOnce("~/a");

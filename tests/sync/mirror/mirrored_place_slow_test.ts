@@ -53,17 +53,17 @@ testWithoutSite("a private mirror reaches the next machine, also if it starts wi
   await owner.mirrorOnce("~/Documents --private");
   assertEquals(Deno.readTextFileSync(owner.path("Documents/a.kdbx")), "b");
   assertStringIncludes(
-    await owner.mirrorOnce("~/site-rules --from Documents/"),
+    await owner.mirrorOnce("~/site-rules --to Documents/"),
     'Left 1 file or folder in the ring, not meant for the web: "a.kdbx"',
   );
 });
 
 testWithoutSite("a private mirror closes a public folder only if it has mirrored it", async (owner) => {
   owner.save({ "old/a.txt": "a", "old/.env": "secret", "blog/draft.txt": "b" });
-  assertMatch(await owner.mirrorOnce("~/old --from blog/"), /Everybody can read the files of \S+ at http/);
+  assertMatch(await owner.mirrorOnce("~/old --to blog/"), /Everybody can read the files of \S+ at http/);
   await assertRejects(() => owner.mirror("~/blog --private"), Error, "ring private blog/");
   await owner.assertFiles({ public: ["blog/a.txt"] });
-  await owner.mirrorOnce("~/old --from blog/ --private");
+  await owner.mirrorOnce("~/old --to blog/ --private");
   await owner.assertFiles({ private: ["blog/.env", "blog/a.txt"] });
 });
 
@@ -87,7 +87,7 @@ testWithoutSite("with a key, a private mirror needs a folder of that key", async
   owner.logIn(await owner.addKey({ name: "ada", write: ["ada/"], read: [] }));
   owner.save({ "docs/a.kdbx": "a" });
   await assertRejects(() => owner.mirror("~/docs --private"), Error, "--to NAME/");
-  await owner.mirrorOnce("~/docs --private --from ada/docs/");
+  await owner.mirrorOnce("~/docs --private --to ada/docs/");
   await owner.assertFiles({ private: ["ada/docs/a.kdbx"] });
 });
 

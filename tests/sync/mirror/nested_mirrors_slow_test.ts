@@ -20,7 +20,7 @@ testWithoutSite("a mirror is inside another one only if that ignores it", async 
 
 testWithoutSite("a mirror leaves out another one that it no longer ignores", async (owner) => {
   owner.save({ "all/.ringignore": "/docs/", "all/docs/tax.txt": "income" });
-  await owner.mirrorOnce("~/all --from all/");
+  await owner.mirrorOnce("~/all --to all/");
   await owner.mirrorOnce("~/all/docs --private");
   owner.save({ "all/.ringignore": "" });
   await using mirror = await owner.mirror("~/all");

@@ -11,7 +11,7 @@ for (const who of ["the secret", "a key"]) {
     const password = who === "a key" ? key : undefined;
     owner.save({ "a/password.txt": "password", "a/other.txt": "other" });
     owner.logIn(password);
-    await owner.mirrorOnce("~/a --from ada/");
+    await owner.mirrorOnce("~/a --to ada/");
     owner.logIn();
     await owner.send({ method: "PUT", target: "/bob/a.txt", body: "a" });
     for (const line of ["purge ada/password.txt", "purge bob/a.txt", "gc"]) await owner.run(line);
@@ -26,7 +26,7 @@ for (const who of ["the secret", "a key"]) {
 
 testWithoutSite("a deleted file does not return after ring gc, even without a version", async (owner) => {
   owner.save({ "a/deleted.txt": "deleted", "a/changed.txt": "old", "a/same.txt": "same" });
-  await owner.mirrorOnce("~/a --from a/");
+  await owner.mirrorOnce("~/a --to a/");
   for (const name of ["deleted.txt", "changed.txt"]) {
     await owner.send({ method: "DELETE", target: `/a/${name}` });
   }
