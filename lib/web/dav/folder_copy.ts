@@ -106,7 +106,7 @@ export class FolderCopy {
   async #beginMove(copying: FolderCopying): Promise<void> {
     const { from, to, isRepeated } = copying;
     if (isRepeated) return;
-    await this.#deleteAt(to, await this.#filesAt(copying));
+    await this.#deleteAt(to, await this.#replaceableAt(copying));
     await this.#resources.internal.change(internalNames.markers + from, () => to);
     // The list of files is outdated now. The next try continues the MOVE.
     throw new ChangedError();
@@ -117,15 +117,20 @@ export class FolderCopy {
    * copies. A bucket has no versions, so its files stay until they are replaced.
    */
   async #beginCopy(copying: FolderCopying): Promise<void> {
-    const there = [...await this.#filesAt(copying)].filter(([, file]) => this.#mayReplace(file));
-    if (!there.some(([name, file]) => isHeadersFile(name) || (!isInternalFile(name) && isInRing(file)))) return;
-    await this.#deleteAt(copying.to, new Map(there));
+    const there = await this.#replaceableAt(copying);
+    if (!there.some((file) => isHeadersFile(file.name) || (!isInternalFile(file.name) && isInRing(file)))) return;
+    await this.#deleteAt(copying.to, there);
     throw new ChangedError();
   }
 
+  /** The files at the destination, without those that others have written there since the first try. */
+  async #replaceableAt(copying: FolderCopying): Promise<readonly ClientFile[]> {
+    return [...(await this.#filesAt(copying)).values()].filter((file) => this.#mayReplace(file));
+  }
+
   /** Deletes these files at the destination. */
-  async #deleteAt(to: string, files: ReadonlyMap<string, ClientFile>): Promise<void> {
-    const replaced = [...files.values()].map((file) => deletionOf(file, to));
+  async #deleteAt(to: string, files: readonly ClientFile[]): Promise<void> {
+    const replaced = files.map((file) => deletionOf(file, to));
     this.#assertChanged(await this.#resources.changeFiles(replaced));
     await forEachInTurns(replaced, ({ name }) => this.#changed.add(name));
     // The folder above may have lost its last file, and the next try needs it.

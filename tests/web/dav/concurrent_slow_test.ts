@@ -116,7 +116,9 @@ for (const [isAtomic, way] of ways) {
         /** By path: the last text, and when it was written. */
         const last = new Map<string, { readonly text: string; readonly at: number }>();
         let requests = 0;
-        beforeEach(backend, () => {
+        beforeEach(backend, ({ type }) => {
+          // With `Overwrite: T`, a MOVE replaces what it finds before its first write.
+          if (mayReplace && requests === 0 && type === "GET") return;
           requests++;
           for (const [index, { after, folder, name }] of writes.entries()) {
             if (after !== requests) continue;
@@ -128,6 +130,8 @@ for (const [isAtomic, way] of ways) {
         const Overwrite = mayReplace ? "T" : "F";
         const headers = { Destination: "/new", Overwrite };
         const { status } = await site.ask({ method: "MOVE", target: "/old", headers });
+        // In a bucket, the reads below are requests, too.
+        requests = Infinity;
         if (writes.length === 0) assertEquals(status, 201);
         for (const [path, { text, at }] of last) {
           const moved = path.replace("old/", "new/");
