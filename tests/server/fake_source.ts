@@ -51,13 +51,13 @@ export class SourceConnection {
     await this.send(encodeAnswer(answer), rest);
   }
 
-  /** Answers correctly, like an older version: with the whole body, or with 404. */
+  /** Answers with the body from the requested offset on, or with 404. */
   async answer(sha256: string): Promise<void> {
     const body = this.#bodies.get(sha256);
     if (body === undefined) {
       return await this.send(encodeAnswer({ type: "FETCH", status: 404, sha256 }));
     }
-    await this.send(fetchAnswer(sha256, body), body);
+    await (this.offset > 0 ? this.answerRest(sha256) : this.send(fetchAnswer(sha256, body), body));
   }
 
   /** Answers everything until the other side closes the connection. */

@@ -1,8 +1,7 @@
 /** `ring private /` and `ring public` in a ring that is private as a whole, and its backups. */
-import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { ServerOptions } from "../../../lib/server/options.ts";
-import { describePrivacy } from "../../../lib/sync/access/private_ring.ts";
 import { Owner, testWithoutSite } from "../../cli/owner.ts";
 import { ip, Ring } from "../../server/ring.ts";
 
@@ -123,20 +122,3 @@ testWithoutSite("ring public / names the server whose flag will close the ring a
 testWithoutSite("a ring without a secret cannot be private", async (owner) => {
   await assertRejects(() => owner.set("private /"), Error, "This ring has no secret");
 }, { hasSecret: false });
-
-testWithoutSite("ring private never calls a ring private that an older server shows", async (owner) => {
-  await owner.set("private /");
-  const status = await owner.context().ask((client) => client.status());
-  const { withPrivateFlag: _, ...ofOlder } = status;
-  const older = ["10.0.0.2:4043"];
-  const cases = [
-    [status, /^Everything is private:/],
-    [{ ...status, older, withPrivateFlag: older }, /^Everything is private:/],
-    [{ ...status, older }, /^10.0.0.2:4043 shows the files to everybody/],
-    [ofOlder, /servers without the flag show the files\. Upgrade it, or start all servers with --private$/],
-  ] as const;
-  for (const [given, expected] of cases) {
-    const sentences = [...describePrivacy(given)];
-    assertEquals(sentences.map((text) => expected.test(text)), [true], `${sentences}`);
-  }
-});

@@ -318,29 +318,26 @@ async function breakOff(connection: SourceConnection, { body }: File, end: numbe
   await connection.close();
 }
 
-for (const version of ["answerRest", "answer"] as const) {
-  const [kind, adds] = version === "answer" ? ["an older", "all"] : ["a", "the rest"];
-  Deno.test({
-    name: `Fetcher resumes an interrupted transfer of a large body: ${kind} source sends ${adds}`,
-    ...net,
-    fn: async () => {
-      const [file] = filesOf(1, large.length);
-      assert(file !== undefined);
-      let offset = 0;
-      await using first = new FakeSource(new Map(), (connection) => breakOff(connection, file, 200_000));
-      await using second = new FakeSource(bodiesOf([file]), async (connection) => {
-        const sha256 = await connection.nextFetch() ?? "";
-        offset = connection.offset;
-        await connection[version](sha256);
-        await connection.untilClosed();
-      });
-      using started = startFetcher();
-      assertEquals(await started.fetchAll([file], [first, second]), [{ ok: true }]);
-      assertEquals(offset, 200_000);
-      assert(started.store.hasBody(file.record.sha256));
-    },
-  });
-}
+Deno.test({
+  name: "Fetcher resumes an interrupted transfer of a large body at another source",
+  ...net,
+  fn: async () => {
+    const [file] = filesOf(1, large.length);
+    assert(file !== undefined);
+    let offset = 0;
+    await using first = new FakeSource(new Map(), (connection) => breakOff(connection, file, 200_000));
+    await using second = new FakeSource(bodiesOf([file]), async (connection) => {
+      const sha256 = await connection.nextFetch() ?? "";
+      offset = connection.offset;
+      await connection.answerRest(sha256);
+      await connection.untilClosed();
+    });
+    using started = startFetcher();
+    assertEquals(await started.fetchAll([file], [first, second]), [{ ok: true }]);
+    assertEquals(offset, 200_000);
+    assert(started.store.hasBody(file.record.sha256));
+  },
+});
 
 Deno.test({
   name: "Fetcher asks the same source for the rest of a large body if there is no other",
