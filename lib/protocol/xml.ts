@@ -42,7 +42,7 @@ export function readXml(text: string): XmlElement {
 
 /** The elements in an element. */
 export function childElements({ children }: XmlElement): readonly XmlElement[] {
-  return children.filter(isElement);
+  return children.filter((child) => typeof child !== "string");
 }
 
 /** The text directly in an element, without the text of its child elements. */
@@ -56,10 +56,6 @@ export function textIn({ children }: XmlElement): string {
  */
 export function escapeXml(text: string): string {
   return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll("\r", "&#13;");
-}
-
-function isElement(child: XmlElement | string): child is XmlElement {
-  return typeof child !== "string";
 }
 
 /** Resolves the prefixes of names (Namespaces in XML 1.0). */

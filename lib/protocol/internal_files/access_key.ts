@@ -9,6 +9,7 @@ import { randomBytes } from "node:crypto";
 import { isStamp, type Stamp } from "../../ring/stamp.ts";
 import { factOf } from "../records/facts.ts";
 import { nameError } from "../records/name.ts";
+import { parseFields } from "../wire/frame.ts";
 import { Secret } from "../wire/secret.ts";
 import { internalNames } from "./names.ts";
 
@@ -165,17 +166,8 @@ export function decodeKey(
   text: string,
   record: { readonly more?: string | undefined } = {},
 ): AccessKey | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
-  if (typeof value !== "object" || value === null || keyNameError(name) !== undefined) {
-    return undefined;
-  }
-  const fields: Partial<Record<string, unknown>> = { ...value };
+  if (keyNameError(name) !== undefined) return undefined;
+  const fields = parseFields(text);
   const { version, write, read, nonce, add, until, bytes, files, met, pastFrom, label, from } = fields;
   if (typeof nonce !== "string" || nonce.length < 32) return undefined;
   if (!areFolders(write) || !areFolders(read)) return undefined;

@@ -1,5 +1,6 @@
 /** The key of a computer: its file and its password. `lib/files/access/COMPUTERS.md` has the design. */
 import { type MemberId, membersMax } from "../../ring/membership/member.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import {
   listOf,
   objectOf,
@@ -77,12 +78,7 @@ export function encodeComputer(computer: Computer): string {
 
 /** Reads the file of a computer; `undefined` if there is none, or it is damaged, or from a later release. */
 export function decodeComputer(text = ""): Computer | undefined {
-  try {
-    return readComputer(JSON.parse(text), "the computer");
-  } catch (error) {
-    if (error instanceof SyntaxError || error instanceof ProtocolError) return undefined;
-    throw error;
-  }
+  return ignoring([SyntaxError, ProtocolError], () => readComputer(JSON.parse(text), "the computer"));
 }
 
 /** Whether the key of a computer works. */

@@ -1,5 +1,6 @@
 /** The format of the file that has the last deploy of each folder. */
 import { nameBytesMax } from "../../ring/file_record.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { emptyOr, listOf, objectOf, oneOf, readStamp, textUpTo } from "../field.ts";
 import type { Replaceable } from "../requests.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
@@ -22,10 +23,5 @@ const readDeploys = objectOf({
 
 /** The deploys in the text of the file, the last one first. A damaged file, or one of a later release, has none. */
 export function decodeDeploys(text: string): readonly LastDeploy[] {
-  try {
-    return readDeploys(JSON.parse(text), "the last deploys").deploys;
-  } catch (error) {
-    if (error instanceof SyntaxError || error instanceof ProtocolError) return [];
-    throw error;
-  }
+  return ignoring([SyntaxError, ProtocolError], () => readDeploys(JSON.parse(text), "the last deploys"))?.deploys ?? [];
 }

@@ -5,8 +5,9 @@
  * A link has a note for each place that it has opened. The note for the place in its key has a file of its own.
  */
 import { isStamp, type Stamp } from "../../ring/stamp.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { nameError } from "../records/name.ts";
-import { isJsonObject } from "../wire/frame.ts";
+import { isJsonObject, parseFields } from "../wire/frame.ts";
 import { internalNames } from "./names.ts";
 
 /** The content of a note. */
@@ -59,7 +60,7 @@ export function encodeMoveNotes(moves: readonly MoveNote[]): Uint8Array<ArrayBuf
  * Reads the note of the key with this stamp; `undefined` if it is that of another key. A damaged note ends the link.
  */
 export function decodeLinkNote(text: string, key: Stamp): LinkNote | undefined {
-  const value = parse(text);
+  const value: unknown = ignoring([SyntaxError], () => JSON.parse(text));
   return isJsonObject(value) ? noteIn(value, key) : { key, ended: key };
 }
 
@@ -67,8 +68,8 @@ export function decodeLinkNote(text: string, key: Stamp): LinkNote | undefined {
  * Reads the notes of the key with this stamp. Without them the first note counts, which says that the link has ended.
  */
 export function decodeMoveNotes(text: string, key: Stamp): readonly MoveNote[] {
-  const value = parse(text);
-  const moves: readonly unknown[] = isJsonObject(value) && Array.isArray(value.moves) ? value.moves : [];
+  const value = parseFields(text);
+  const moves: readonly unknown[] = Array.isArray(value.moves) ? value.moves : [];
   return moves.filter(isJsonObject).flatMap((fields) => {
     const [note, { place }] = [noteIn(fields, key), fields];
     const isPlace = typeof place === "string" && nameError(place.replace(/\/$/, "")) === undefined;
@@ -95,15 +96,6 @@ function noteIn(value: Readonly<Record<string, unknown>>, key: Stamp): LinkNote 
 
 function encode(fields: object): Uint8Array<ArrayBuffer> {
   return new TextEncoder().encode(`${JSON.stringify({ version: 1, ...fields })}\n`);
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
 }
 
 function stampIn(value: unknown): Stamp | undefined {

@@ -1,6 +1,7 @@
 /**
  * The files in which a ring stores the logins of browsers, and where these count (`lib/web/auth/logins.ts`).
  */
+import { parseFields } from "../wire/frame.ts";
 
 /** A browser that has logged in with the ring's secret, or with a key. */
 export interface StoredLogin {
@@ -33,14 +34,7 @@ export function encodeLogin(login: StoredLogin): Uint8Array<ArrayBuffer> {
 
 /** Reads the file of a login; `undefined` if it is damaged. */
 export function decodeLogin(text: string): StoredLogin | undefined {
-  let fields: Partial<Record<string, unknown>>;
-  try {
-    fields = { ...JSON.parse(text) };
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
-  const { id, user, computer, browser, client, since, until } = fields;
+  const { id, user, computer, browser, client, since, until } = parseFields(text);
   const isValid = typeof id === "string" && typeof browser === "string" &&
     typeof client === "string" && typeof since === "number" && typeof until === "number";
   if (!isValid) return undefined;

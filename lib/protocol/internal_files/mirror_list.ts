@@ -11,6 +11,7 @@
  * them (`withoutDismissed` in `lib/status/folder_problems.ts`).
  */
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import {
   listOf,
   objectOf,
@@ -220,21 +221,15 @@ export function fitText(text: string): string {
 
 /** Decodes the file. A missing or damaged one, or one of a later release, is empty. */
 export function decodeMirrorList(text: string | undefined): MirrorList {
-  try {
-    const { mirrors, events, backups = [], laterEvents = [], isLasting } = readList(
-      JSON.parse(text ?? ""),
-      "the list of mirrors",
-    );
-    return {
-      mirrors,
-      events: [...laterEvents, ...events].sort((a, b) => b.at - a.at),
-      backups,
-      ...(isLasting && { isLasting }),
-    };
-  } catch (error) {
-    if (!(error instanceof SyntaxError || error instanceof ProtocolError)) throw error;
-    return emptyMirrorList;
-  }
+  const list = ignoring([SyntaxError, ProtocolError], () => readList(JSON.parse(text ?? ""), "the list of mirrors"));
+  if (list === undefined) return emptyMirrorList;
+  const { mirrors, events, backups = [], laterEvents = [], isLasting } = list;
+  return {
+    mirrors,
+    events: [...laterEvents, ...events].sort((a, b) => b.at - a.at),
+    backups,
+    ...(isLasting && { isLasting }),
+  };
 }
 
 export function encodeMirrorList(list: MirrorList): string {

@@ -7,8 +7,11 @@
  */
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
 import { Buffer } from "node:buffer";
+import { ignoring } from "../../runtime/errors.ts";
+import { optional } from "../field.ts";
 import { nameError, quoteText } from "../records/name.ts";
 import type { StoreHabits } from "../requests.ts";
+import { parseFields } from "../wire/frame.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 import type { Secret } from "../wire/secret.ts";
 import { internalNames } from "./names.ts";
@@ -94,15 +97,7 @@ export function encodeMount(
 
 /** Reads the file with a mount; `undefined` if it is damaged, or from a later release. */
 export function decodeMount(folder: string, text: string, secret: Secret | undefined): Mount | undefined {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
-  if (typeof value !== "object" || value === null) return undefined;
-  const { version, endpoint, bucket, prefix, key, habits }: Partial<Record<string, unknown>> = { ...value };
+  const { version, endpoint, bucket, prefix, key, habits } = parseFields(text);
   const isValid = version === 1 && typeof endpoint === "string" && URL.canParse(endpoint) &&
     typeof bucket === "string" && typeof prefix === "string" && typeof key === "string" &&
     nameError(folder.slice(0, -1)) === undefined;
@@ -117,12 +112,7 @@ export function decodeMount(folder: string, text: string, secret: Secret | undef
 
 /** Ignores habits that cannot be read: the mount is safe without them. */
 function habitsIn(value: unknown): Pick<Mount, "habits"> {
-  try {
-    return value === undefined ? {} : { habits: readHabits(value, "habits") };
-  } catch (error) {
-    if (error instanceof ProtocolError) return {};
-    throw error;
-  }
+  return optional("habits", ignoring([ProtocolError], () => readHabits(value, "habits")));
 }
 
 function keyOf(secret: Secret, folder: string): Uint8Array {

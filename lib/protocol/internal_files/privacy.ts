@@ -18,7 +18,7 @@
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import { stampLast } from "../../ring/stamp.ts";
 import type { Acl } from "../records/facts.ts";
-import { quoteText } from "../records/name.ts";
+import { isWithin, quoteText } from "../records/name.ts";
 import type { ListedFile, Privacy } from "../requests.ts";
 import { internalNames } from "./names.ts";
 
@@ -129,9 +129,7 @@ export function privacyLines(privacy: Privacy, place: string, acl: Acl): readonl
 /** The lines that end the publications of these places, and of all that is in them. */
 export function endingLines({ published = [] }: Privacy, closed: readonly string[]): readonly ListedFile[] {
   const places = closed.map((place) => place.normalize());
-  const contains = (place: string, name: string) =>
-    place === "" || place.endsWith("/") ? name.startsWith(place) : name === place;
-  return published.filter((name) => places.some((place) => contains(place, name))).map((name) => ({
+  return published.filter((name) => places.some((place) => isWithin(name, place))).map((name) => ({
     name: publicationOf(name),
   }));
 }

@@ -25,7 +25,7 @@ export function hasStateName(name: string): boolean {
 }
 
 /** Whether a content begins as a state does: `{ "version": 4, "terraform_version": "1.9.0", "serial": 1, …`. */
-export function beginsAsState(body: Uint8Array): boolean {
+function beginsAsState(body: Uint8Array): boolean {
   if (body[0] !== "{".charCodeAt(0)) return false;
   const start = String.fromCharCode(...body.subarray(0, 256));
   return /"serial":\s*\d/.test(start) && /"(?:terraform_version|lineage|outputs)":/.test(start);

@@ -103,7 +103,7 @@ export const fileRequests = {
     /** When the file was last modified, in milliseconds since 1970; absent if that is now. */
     modified: readDate,
     replaces: emptyOr(readStamp),
-    /** Only uploads the file to the staging area, for a later CHANGE. Needs the ability `changes`. */
+    /** Only uploads the file to the staging area, for a later CHANGE. */
     beside: readTrue,
     /** With `beside`: the bytes that the change still has to upload. Versions are evicted only if those fit, too. */
     following: readCount,
@@ -119,17 +119,17 @@ export const fileRequests = {
     ownerOnly: readBoolean,
     /**
      * Stores the file only as an older version: the one before the version with this stamp. So of two changes at the
-     * same time, the one that loses is kept. Needs `mirrors`.
+     * same time, the one that loses is kept.
      */
     before: readStamp,
-    /** As in an OFFER: after a break, the server keeps what has arrived. Needs `pieces`. */
+    /** As in an OFFER: after a break, the server keeps what has arrived. */
     transfer: readDigest,
     /** With `transfer`: the body has only the gaps of this patch. The answer is 422 if it cannot be applied. */
     patch: readPatch,
     ...inCommand,
   }),
   DELETE: objectOf({ item: readName }, { replaces: emptyOr(readStamp), ...inCommand }),
-  /** Uploads many small files to the staging area. Their bytes follow, one file after the other. Needs `packs`. */
+  /** Uploads many small files to the staging area. Their bytes follow, one file after the other. */
   PACK: readPack,
   /** Asks whether the staging area still has a body from an interrupted command. The answer is 200 or 404. */
   KEEP: objectOf({ item: readName, sha256: readDigest }, inCommand),

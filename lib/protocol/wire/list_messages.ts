@@ -53,7 +53,7 @@ const readListOptions = objectOf({}, {
 
 export const listRequests = {
   LIST: (value: unknown, at: string) => ({ prefix: "", after: "", ...readListOptions(value, at) }),
-  /** Gets the contents of many small files. Needs the ability `bodies`. */
+  /** Gets the contents of many small files. */
   BODIES: objectOf({ hashes: readHashes }),
   /** Waits until files change, and lists them. */
   WATCH: objectOf({

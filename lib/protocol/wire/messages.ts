@@ -121,6 +121,9 @@ const readCommand: Reader<Command> = (value, at) => commandReaders[readCommandTy
 
 const envelope = { from: readId, to: readId };
 
+const checkFields = { ...envelope, sequence: readCount, list: readDigest, files: readDigest, wall: readCount };
+const checkOptions = { full: readTrue, hasSite: readBoolean };
+
 /** The `body` of a FORWARD or a PAGE is not in its JSON. */
 const memberReaders = new Map<string, Reader<MemberMessage>>([
   [
@@ -131,34 +134,8 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
     ),
   ],
   ["INSERTED", objectOf({ type: oneOf(["INSERTED"]), ...envelope, stamp: readStamp, members: readMembers })],
-  [
-    "CHECK",
-    objectOf(
-      {
-        type: oneOf(["CHECK"]),
-        ...envelope,
-        sequence: readCount,
-        list: readDigest,
-        files: readDigest,
-        wall: readCount,
-      },
-      { full: readTrue, hasSite: readBoolean },
-    ),
-  ],
-  [
-    "CHECKED",
-    objectOf(
-      {
-        type: oneOf(["CHECKED"]),
-        ...envelope,
-        sequence: readCount,
-        list: readDigest,
-        files: readDigest,
-        wall: readCount,
-      },
-      { full: readTrue, hasSite: readBoolean, members: readMembers },
-    ),
-  ],
+  ["CHECK", objectOf({ type: oneOf(["CHECK"]), ...checkFields }, checkOptions)],
+  ["CHECKED", objectOf({ type: oneOf(["CHECKED"]), ...checkFields }, { ...checkOptions, members: readMembers })],
   ["ASK", objectOf({ type: oneOf(["ASK"]), ...envelope, suspect: readId })],
   ["VOUCH", objectOf({ type: oneOf(["VOUCH"]), ...envelope, suspect: readId })],
   [

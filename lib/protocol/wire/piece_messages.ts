@@ -52,7 +52,6 @@ export function readPatch(value: unknown, at: string): PutPatch {
   throw new ProtocolError(400, `Cannot read ${at}: its copies overlap, or are outside the files`);
 }
 
-/** These need the ability `pieces`. */
 export const pieceRequests = {
   /** Asks what the server has of a file of `length` bytes that the client is about to put. */
   OFFER: objectOf({

@@ -17,15 +17,9 @@ interface LastChecks {
 
 const lastChecks = new WeakMap<object, LastChecks>();
 
-function lastOn(connection: object): LastChecks {
-  const last = lastChecks.get(connection) ?? {};
-  lastChecks.set(connection, last);
-  return last;
-}
-
 /** Encodes a check that is sent next on this connection. */
 export function encodeCheck(connection: object, check: AnyCheck): Uint8Array {
-  const last = lastOn(connection);
+  const last = lastChecks.getOrInsert(connection, {});
   const { sequence, wall, ...others } = check;
   const [before, rest] = [last.sent, JSON.stringify(others)];
   last.sent = { rest, sequence, wall };
@@ -40,9 +34,9 @@ export function encodeCheck(connection: object, check: AnyCheck): Uint8Array {
  * @throws {ProtocolError} if a short form is not valid, or follows no check.
  */
 export function expandCheck(connection: object, value: JsonObject): JsonObject {
-  if (value.type === "CHECK" || value.type === "CHECKED") lastOn(connection).received = value;
+  if (value.type === "CHECK" || value.type === "CHECKED") lastChecks.getOrInsert(connection, {}).received = value;
   if (value.type !== undefined || !Array.isArray(value.again)) return value;
-  const last = lastOn(connection);
+  const last = lastChecks.getOrInsert(connection, {});
   const { sequence, wall } = last.received ?? {};
   const [numbers, milliseconds] = value.again;
   if (

@@ -287,7 +287,7 @@ class UnauthorizedError extends Error {
 }
 
 /** Explains why a TLS connection to a server failed; `undefined` if the connection was only closed or interrupted. */
-export function connectReason(
+function connectReason(
   error: Error,
   { socket, host, hasAuthority }: { socket: TLSSocket; host: string; hasAuthority: boolean },
 ): string | undefined {
