@@ -8,6 +8,7 @@ import { isHeadersFile, quotePath } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { type Stamp, stampMillis, stampZero } from "../ring/stamp.ts";
 import { type NamedFile, splitIntoFiles } from "../storage/versions/named_files.ts";
+import { unlessMissing } from "./ring_files.ts";
 import { deleteMarked, listMarked } from "./send/marked_folders.ts";
 
 /**
@@ -109,12 +110,8 @@ export async function* purgeFolder(
   { folder, names }: { readonly folder: string; readonly names: readonly string[] },
 ): AsyncGenerator<{ readonly name: string; readonly copies: number }, void, void> {
   const act = async (client: RingClient, name: string) => {
-    try {
-      return [{ name, copies: (await client.purge(name)).copies ?? 1 }];
-    } catch (error) {
-      if (error instanceof RingError && error.kind === "notFound") return [];
-      throw error;
-    }
+    const answer = await unlessMissing(client.purge(name));
+    return answer === undefined ? [] : [{ name, copies: answer.copies ?? 1 }];
   };
   for (const part of [names.filter((name) => !isHeadersFile(name)), names.filter(isHeadersFile)]) {
     for await (const purged of remote.each(part, { act })) yield* purged;

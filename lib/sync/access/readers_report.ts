@@ -18,7 +18,7 @@ import { isBuildChunk } from "../../protocol/records/hashed_name.ts";
 import type { Gain, ReachingKey, Visitors } from "../../protocol/requests.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
-import { commonName } from "../places.ts";
+import { commonName, outermostOf } from "../places.ts";
 import { type Report, reportPrivate } from "../report.ts";
 import { namesText } from "../words.ts";
 import { describeLockedDomains } from "./locked_domains.ts";
@@ -91,7 +91,8 @@ interface Asking {
 }
 
 async function addListed(remote: Remote, { readers, places }: Asking): Promise<void> {
-  if (places.length > 0) await remote.ask((client) => listPlaces(client, { readers, places: outermostOf(places) }));
+  const outermost = outermostOf(places.map((place) => place.normalize()));
+  if (outermost.length > 0) await remote.ask((client) => listPlaces(client, { readers, places: outermost }));
 }
 
 /**
@@ -394,13 +395,6 @@ function keysText(all: readonly ReachingKey[]): string {
   const { links, keys } = namesOfKeys(all);
   return [...links.map((name) => `the link ${quoteText(name)}`), ...keys.map((name) => `the key ${quoteText(name)}`)]
     .join(" or ");
-}
-
-/** The places among these that are in no other one. */
-function outermostOf(given: readonly string[]): readonly string[] {
-  const all = new Set(given.map((place) => place.normalize()));
-  if (all.has("")) return [""];
-  return [...all].filter((place) => !foldersAbove(place).some((folder) => folder !== place && all.has(folder)));
 }
 
 /** Returns a test for names: whether one is at any of these places. */

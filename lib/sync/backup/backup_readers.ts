@@ -9,8 +9,9 @@ import { isClosing } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
-import { foldersAbove, foldersOf, headersName, isHeadersFile, isWithin } from "../../protocol/records/name.ts";
+import { foldersAbove, headersName, isHeadersFile, isWithin } from "../../protocol/records/name.ts";
 import type { Readers } from "../../protocol/requests.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { decodeText } from "../../runtime/text.ts";
 import { sha256Of } from "../../storage/body.ts";
 import { exists } from "../folder/write_file.ts";
@@ -30,10 +31,10 @@ export async function readBackupReaders(folder: string, files: readonly BackedFi
     else if (place?.endsWith("/") && isClosing(file)) closed.add(place);
   }
   return (file) => {
-    const folders = factOf(file, "acl") === undefined ? foldersOf(file.name) : [];
+    const folders = factOf(file, "acl") === undefined ? foldersAbove(file.name) : [];
     const guard = guardAmong(file.name, {
       headersIn: (folder) => rules.get(folder + headersName),
-      closed: folders.map((folder) => `${folder}/`).findLast((folder) => closed.has(folder)),
+      closed: folders.findLast((folder) => closed.has(folder)),
     });
     return guard && readersAt(guard);
   };
@@ -79,13 +80,8 @@ export class LeftPasswords {
 }
 
 function isThere(path: string): boolean {
-  try {
-    return exists(path);
-  } catch (error) {
-    // A folder above the uploaded one may be closed to the user.
-    if (error instanceof Deno.errors.PermissionDenied) return false;
-    throw error;
-  }
+  // A folder above the uploaded one may be closed to the user.
+  return ignoring([Deno.errors.PermissionDenied], () => exists(path)) ?? false;
 }
 
 async function readHeaders(folder: string, { path, sha256 }: BackedFile): Promise<SiteHeaders | "damaged"> {

@@ -17,6 +17,7 @@ import { quotePath } from "../../protocol/records/name.ts";
 import { exists } from "../folder/write_file.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
+import { dateText } from "../words.ts";
 import { backupListName, readBackupList, readHeading, readOrder, writeBackupList } from "./backup_list.ts";
 import { syncPaths } from "./disk_syncs.ts";
 
@@ -152,11 +153,7 @@ export function nextBackupIn(folder: string, now: number): string {
 
 /** The name of a backup: its local time. */
 function nameAt(time: number): string {
-  const date = new Date(time);
-  const parts = [date.getMonth() + 1, date.getDate()];
-  const clock = [date.getHours(), date.getMinutes(), date.getSeconds()];
-  const text = (numbers: readonly number[]) => numbers.map((number) => `${number}`.padStart(2, "0")).join("-");
-  return `${date.getFullYear()}-${text(parts)}_${text(clock)}`;
+  return dateText(new Date(time), { hasSeconds: true }).replace(" ", "_").replaceAll(":", "-");
 }
 
 /** Deletes a folder with all its files, if it exists. */

@@ -2,6 +2,7 @@
 import { basename, dirname } from "node:path";
 import { system } from "../../runtime/system/system.ts";
 import type { FolderEvent } from "./folder_events.ts";
+import { infoOf } from "./folder_survey.ts";
 
 /**
  * How long a program may pause while it writes a file, in milliseconds. Only Linux reports that a file was closed. On
@@ -46,7 +47,9 @@ export class FolderActivity {
     const { kind, paths: [path = ""] } = event;
     const inode = kind === "remove" ? /^#(\d+)$/.exec(basename(path))?.[1] : undefined;
     if (inode === undefined) return event;
-    const named = this.#writing.keys().find((one) => dirname(one) === dirname(path) && inodeOf(one) === Number(inode));
+    const named = this.#writing.keys().find((one) =>
+      dirname(one) === dirname(path) && infoOf(one)?.ino === Number(inode)
+    );
     return named === undefined ? event : { kind: "access", paths: [named] };
   }
 
@@ -96,23 +99,10 @@ function removeOlder(times: Map<string, number>, before: number): boolean {
  * same time. A new name, permissions or a date set only the change time, which Deno returns in whole seconds.
  */
 export function isJustWritten(path: string): boolean {
-  try {
-    const { isFile, nlink, mtime, ctime } = Deno.lstatSync(path);
-    // A second name for a complete file (a hard link) is created without writing.
-    return isFile && nlink === 1 && secondOf(mtime) === secondOf(ctime);
-  } catch {
-    // The file is gone, which another event reports.
-    return false;
-  }
-}
-
-function inodeOf(path: string): number | null {
-  try {
-    return Deno.lstatSync(path).ino;
-  } catch {
-    // The file is gone, which another event reports.
-    return null;
-  }
+  // Another event reports a file that is gone.
+  const info = infoOf(path);
+  // A second name for a complete file (a hard link) is created without writing.
+  return info?.isFile === true && info.nlink === 1 && secondOf(info.mtime) === secondOf(info.ctime);
 }
 
 function secondOf(date: Date | null): number | undefined {

@@ -17,10 +17,11 @@
  * them with a password: at any other place they become private.
  */
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
-import { foldersAbove, foldersOf, isWithin, nameError, quotePath, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, isWithin, nameError, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { isInvalidText } from "../../runtime/text.ts";
 import { LeftPasswords } from "../backup/backup_readers.ts";
 import { LocalError } from "../local_error.ts";
+import { outermostOf } from "../places.ts";
 import { readTextFile } from "./read_file.ts";
 
 /** The name of the file. */
@@ -58,10 +59,7 @@ export async function writePrivateList(
   const path = join(folder, privateListName);
   const { places: before, origin: lastOrigin } = await readList(path);
   const others = got === undefined ? [] : before.filter((place) => !got.some((name) => isWithin(name, place)));
-  const all = new Set([...others, ...places]);
-  const shortest = [...all].sort().filter((place) =>
-    place === "" || !(all.has("") || foldersOf(place.replace(/\/$/, "")).some((folder) => all.has(`${folder}/`)))
-  );
+  const shortest = outermostOf([...others, ...places]).toSorted();
   if (shortest.length === 0) {
     if (before.length > 0) await Deno.remove(path);
     return;

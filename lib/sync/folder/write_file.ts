@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
 import { quotePath } from "../../protocol/records/name.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { writeAllSync } from "../../runtime/write_all.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { pathOn, systemRules } from "./disk_paths.ts";
@@ -75,11 +76,7 @@ export function exists(path: string): boolean {
 
 /** Deletes a file, if it is there. */
 export function removeIfExists(path: string): void {
-  try {
-    Deno.removeSync(path);
-  } catch (error) {
-    if (!(error instanceof Deno.errors.NotFound)) throw error;
-  }
+  ignoring([Deno.errors.NotFound], () => Deno.removeSync(path));
 }
 
 /**

@@ -12,6 +12,7 @@ import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { areInBucket } from "../places.ts";
 import { findPrivateAbove } from "../public_places.ts";
+import { findRecord } from "../ring_files.ts";
 import { deletionOf, type Step } from "./step.ts";
 
 /** A folder, and its marker. */
@@ -34,9 +35,7 @@ export async function listMarked(
 
 /** Whether a folder has a marker, with or without a permission. */
 export async function hasMarker(client: RingClient, folder: string): Promise<boolean> {
-  const name = markerNameOf(folder.normalize());
-  for await (const marker of client.list(name)) return marker.name === name;
-  return false;
+  return await findRecord(client, markerNameOf(folder.normalize())) !== undefined;
 }
 
 /** Deletes the markers of folders, unless somebody has changed them. Returns the names of those that it has deleted. */

@@ -8,6 +8,7 @@ import type { KeptFile, RingClient, SmallFile } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import type { UploadLimit } from "../../client/upload_limit.ts";
 import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../../ring/file_record.ts";
+import { compareText } from "../../ring/membership/member.ts";
 import { readSmallFile } from "../folder/read_file.ts";
 import type { Upload } from "./step.ts";
 
@@ -86,8 +87,7 @@ export function bytesAfter(bytesMax: number, ms: number): number {
 
 /** Orders files by their hashes, if these are known. A server sorts staged files so, and then writes fewer pages. */
 function compareHashes(a: Upload, b: Upload): number {
-  const [first, second] = [a.expected?.sha256 ?? "", b.expected?.sha256 ?? ""];
-  return first < second ? -1 : Number(first > second);
+  return compareText(a.expected?.sha256 ?? "", b.expected?.sha256 ?? "");
 }
 
 function bytesIn(files: readonly SmallFile[]): number {

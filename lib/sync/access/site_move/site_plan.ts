@@ -36,6 +36,7 @@ import { hasStateName, repositoryOf, repositoryParts } from "../../../protocol/r
 import type { ListedFile, Privacy, ReachingKey, SiteAddress, Visitors } from "../../../protocol/requests.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { numberText } from "../../../runtime/counts.ts";
+import { outermostOf } from "../../places.ts";
 import { privateFoldersOf } from "../../public_places.ts";
 import { namesText, shellWord } from "../../words.ts";
 
@@ -286,7 +287,7 @@ function* findOtherReaders(survey: RingSurvey, { site, moved, copied, published 
     if (visitors === "nobody" && !isSecret) closed.push(name);
     if (visitors !== "nobody" && logins !== loginsOf(name, survey.headers)) differing.push(name);
   }
-  for (const [top, places] of Map.groupBy(outermost(closed), topOf)) {
+  for (const [top, places] of Map.groupBy(outermostOf(closed).toSorted(), topOf)) {
     const user = published.find(({ folder }) => folder === top)?.user;
     const choices = "Move it to another top folder with `ring move`, " +
       `or make it public with ${typed("public", places)}`;
@@ -297,7 +298,7 @@ function* findOtherReaders(survey: RingSurvey, { site, moved, copied, published 
         typed("private", [top]);
   }
   if (differing.length === 0) return;
-  yield `These would get other passwords${namesText(outermost(differing))}. ${
+  yield `These would get other passwords${namesText(outermostOf(differing).toSorted())}. ${
     quoteText(site + headersName)
   } takes the ` +
     "place of the _headers at the top: write their rules there, with the paths of their addresses";
@@ -314,12 +315,6 @@ function* findGainingKeys({ keys }: RingSurvey, { site, moved, copied }: SitePla
       `password${namesText(gained)}. ` +
       (isLink ? "Revoke it in the web UI" : `Run \`ring key remove ${key}\`, and add it again afterwards`);
   }
-}
-
-/** The places among these that are in none of the others. */
-function outermost(places: readonly string[]): readonly string[] {
-  const all = new Set(places);
-  return [...all].filter((place) => !foldersAbove(place).some((folder) => folder !== place && all.has(folder))).sort();
 }
 
 /** A command for the first of these places, in backticks. */

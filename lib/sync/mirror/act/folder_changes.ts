@@ -5,7 +5,7 @@ import { RingError } from "../../../client/ring_error.ts";
 import { piecedBytesMin } from "../../../protocol/pieces.ts";
 import { conflictText, hasWonConflict } from "../../../protocol/records/command_kind.ts";
 import { withFacts } from "../../../protocol/records/facts.ts";
-import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, parentOf } from "../../../protocol/records/name.ts";
 import { originOf } from "../../../protocol/records/origin.ts";
 import { filesOfDatabase } from "../../../protocol/records/sqlite_files.ts";
 import { type FileRecord, inlineBytesMax } from "../../../ring/file_record.ts";
@@ -413,9 +413,7 @@ export class FolderChanges {
     const { what = "" } = wasOwn && !keep ? originOf(record) : {};
     if (step.isExecutable !== undefined) this.#books.planAgain(name);
     // The winner may mirror another folder of the ring, and uses its own names.
-    const names = ["", ...foldersOf(record.name).map((folder) => `${folder}/`)].map((folder) =>
-      record.name.slice(folder.length).normalize()
-    );
+    const names = ["", ...foldersAbove(record.name)].map((folder) => record.name.slice(folder.length).normalize());
     if (names.some((name) => hasWonConflict(what, name))) {
       // The mirror of the winner has made the copy.
       this.#reportConflict(step, `ring versions ${record.name}`);

@@ -9,6 +9,7 @@ import type { RingClient } from "../../../client/client.ts";
 import { isConflictCopy, originalOf } from "../../../protocol/records/excluded_names.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
 import { foldersOf, isWithin } from "../../../protocol/records/name.ts";
+import { ignoring } from "../../../runtime/errors.ts";
 import { LocalError } from "../../local_error.ts";
 import { findPublic } from "../../public_places.ts";
 import { shellWord } from "../../words.ts";
@@ -119,13 +120,8 @@ async function hasPrivate(names: readonly string[], parts: MirrorParts): Promise
 }
 
 function isGone(name: string, { tree }: MirrorParts): boolean {
-  try {
-    return tree.look(name).type === "absent";
-  } catch (error) {
-    // The search for files reports it.
-    if (error instanceof LocalError) return false;
-    throw error;
-  }
+  // The search for files reports a name that cannot be read.
+  return ignoring([LocalError], () => tree.look(name))?.type === "absent";
 }
 
 function noteMissing({ state, clock }: MirrorParts): void {

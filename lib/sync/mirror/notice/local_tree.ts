@@ -7,6 +7,7 @@
  */
 import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
 import { system } from "../../../runtime/system/system.ts";
+import { infoOf } from "../../folder/folder_survey.ts";
 import { isOwnerOnly } from "../../folder/owner_only.ts";
 import { isMissing, LocalError, localFailure } from "../../local_error.ts";
 import { type FileFacts, isSameFile, sizeAndDate } from "../note/state.ts";
@@ -242,11 +243,9 @@ export class LocalTree {
     const folder = this.pathOf(parentOf(name));
     const parts = [...this.#spellings.get(name) ?? [], name.slice(name.lastIndexOf("/") + 1)];
     const found = parts.flatMap((part) => {
-      try {
-        return [{ part, inode: Deno.lstatSync(`${folder}/${part}`).ino }];
-      } catch {
-        return []; // `look` reports other errors than a missing file
-      }
+      // `look` reports other errors than a missing file.
+      const info = infoOf(`${folder}/${part}`);
+      return info === undefined ? [] : [{ part, inode: info.ino }];
     });
     const [first] = found;
     if (found.some(({ inode }) => inode !== first?.inode)) {

@@ -4,6 +4,7 @@
  * It waits for changes at one server (WATCH). At the start, and when it may have missed some, it compares the list of
  * all files with the state. It uses the names of the folder: without the prefix, and with composed accents.
  */
+import { addAbortListener } from "node:events";
 import type { RingClient } from "../../../client/client.ts";
 import type { Remote } from "../../../client/remote.ts";
 import { RingError } from "../../../client/ring_error.ts";
@@ -259,8 +260,9 @@ export class MirroredRing {
       const end = AbortSignal.any([signal, this.#interruption.signal]);
       try {
         await this.#remote.ask(async (client) => {
-          using _ = closeAtAbort(client, end);
           end.throwIfAborted();
+          // The connection may be waiting for an answer.
+          using _ = addAbortListener(end, () => client.close());
           // The cursor is older than the list, so no change is missed in between.
           let { next, listChanges } = await client.watch(this.#prefix, "");
           await this.compare(client);
@@ -547,11 +549,4 @@ function isBaseOf(
     return servers.includes(stampOwner(synced?.stamp ?? ""));
   }
   return record.stamp <= synced.series.after || seriesOf(record)?.first === synced.series.first;
-}
-
-/** Closes a connection when `signal` is aborted, as it may be waiting for an answer. */
-function closeAtAbort(client: RingClient, signal: AbortSignal): Disposable {
-  const close = () => client.close();
-  signal.addEventListener("abort", close);
-  return { [Symbol.dispose]: () => signal.removeEventListener("abort", close) };
 }

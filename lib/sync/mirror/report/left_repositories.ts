@@ -7,6 +7,7 @@ import { effectOf } from "../../../files/versions/place_end.ts";
 import { exclusionReason } from "../../../protocol/records/excluded_names.ts";
 import { foldersOf } from "../../../protocol/records/name.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
+import { ignoring } from "../../../runtime/errors.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
 import { LocalError } from "../../local_error.ts";
 import { newName, type Renaming } from "../folders/renaming.ts";
@@ -41,15 +42,10 @@ export function withoutReported(
 
 /** The entry of a version control in a folder, unless it is mirrored. */
 export function findRepository(folder: string, { tree, state }: MirrorParts): string | undefined {
-  try {
-    return tree.list(folder).find(({ name }) =>
-      exclusionReason(basename(name)) === "versionControl" && !state.hasFolder(name) && !state.findFile(name)
-    )?.name;
-  } catch (error) {
-    // The search for files has reported it.
-    if (error instanceof LocalError) return undefined;
-    throw error;
-  }
+  // The search for files has reported a folder that cannot be read.
+  return ignoring([LocalError], () => tree.list(folder))?.find(({ name }) =>
+    exclusionReason(basename(name)) === "versionControl" && !state.hasFolder(name) && !state.findFile(name)
+  )?.name;
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Reads the list of mirrors from a server of any version. */
+/** Reads the list of mirrors from a server. */
 import type { RingClient } from "../../../client/client.ts";
 import { RingError } from "../../../client/ring_error.ts";
 import {

@@ -3,6 +3,7 @@
  * Each report is a write on all servers, so ordinary saves cause none.
  */
 import { randomUUID } from "node:crypto";
+import { addAbortListener } from "node:events";
 import type { RingClient } from "../../../client/client.ts";
 import { RingError } from "../../../client/ring_error.ts";
 import { optional } from "../../../protocol/field.ts";
@@ -137,16 +138,13 @@ export async function reportFolderGone(
     events: [],
   };
   const aborted = Promise.withResolvers<boolean>();
-  const onAbort = () => aborted.resolve(false);
-  signal.addEventListener("abort", onAbort);
+  using _ = addAbortListener(signal, () => aborted.resolve(false));
   try {
     const sent = remote.ask((client) => client.watch(prefix, "", { mirror }));
     return await Promise.race([sent.then(() => true), aborted.promise]);
   } catch (error) {
     if (error instanceof RingError) return false;
     throw error;
-  } finally {
-    signal.removeEventListener("abort", onAbort);
   }
 }
 

@@ -9,6 +9,7 @@
 import { openSqlite } from "../../../runtime/system/sqlite.ts";
 import { realPath } from "../../../runtime/system/files.ts";
 import { ifFound } from "../../../storage/system/data_directory.ts";
+import { infoOf } from "../../folder/folder_survey.ts";
 import { WatchedTree } from "../../folder/watched_tree.ts";
 import { exists } from "../../folder/write_file.ts";
 import { LocalError } from "../../local_error.ts";
@@ -66,12 +67,9 @@ export function guardState(
 
 /** Identifies the folder at a path. The empty mount point of a disk has another ID than the disk. */
 export function identifyFolder(path: string): string | undefined {
-  try {
-    const { dev, ino, birthtime } = Deno.statSync(path);
-    return `${dev} ${ino} ${birthtime?.getTime()}`;
-  } catch {
-    return undefined; // the disk may be gone
-  }
+  // The disk may be gone.
+  const info = infoOf(path, Deno.statSync);
+  return info && `${info.dev} ${info.ino} ${info.birthtime?.getTime()}`;
 }
 
 /**
