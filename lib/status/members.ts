@@ -72,15 +72,13 @@ export function shortNames(members: readonly Member[]): Map<string, string> {
  */
 function shortAddresses(members: readonly Member[]): Map<string, string> {
   const parts = members.map(({ id, address }) => ({ id, ...splitAddress(address) }));
-  /** How many servers a host has. */
-  const counts = new Map<string, number>();
-  for (const { host } of parts) counts.set(host, (counts.get(host) ?? 0) + 1);
-  const labels = [...counts.keys()].filter((host) => !isIp(host)).map(firstLabel);
+  const hosts = groupBy(parts, ({ host }) => host);
+  const labels = [...hosts.keys()].filter((host) => !isIp(host)).map(firstLabel);
   const isShort = new Set(labels).size === labels.length;
   return new Map(parts.map(({ id, host, port }) => {
-    if (counts.size === 1) return [id, port];
+    if (hosts.size === 1) return [id, port];
     const name = isShort && !isIp(host) ? firstLabel(host) : host;
-    return [id, counts.get(host) === 1 ? name : `${name}:${port}`];
+    return [id, hosts.get(host)?.length === 1 ? name : `${name}:${port}`];
   }));
 }
 

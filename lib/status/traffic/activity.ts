@@ -92,7 +92,7 @@ export class Activity {
     const isCircle = message.type === "FORWARD" || message.type === "UPDATE";
     const isFirst = isCircle && message.circle.creator === message.from && message.circle.attempt === 0;
     if (isFirst) increment(this.circles, subjectOf(message));
-    if (message.type === "CHECK") this.#noteCheck(`${message.to} ${message.sequence}`, now);
+    if (message.type === "CHECK") this.#checks.set(`${message.to} ${message.sequence}`, now);
     this.#emitHop("sent", message);
   }
 
@@ -113,10 +113,6 @@ export class Activity {
   note(event: Extract<RingEvent, { type: "list" | "note" }>): void {
     if (event.type === "list") this.memberLog.handleList(event.members, Date.now());
     this.#emit(event);
-  }
-
-  #noteCheck(key: string, now: number): void {
-    this.#checks.set(key, now);
   }
 
   #noteChecked(to: MemberId, sequence: number, now: number): void {
@@ -195,8 +191,7 @@ export class Traffic {
   /** Counts a request; `now` is milliseconds of a clock that never goes back. */
   count({ method, status, seconds }: AnsweredRequest, now: number): void {
     const known = methods.has(method) ? method : "OTHER";
-    const key = `${known} ${status}`;
-    this.answered.set(key, (this.answered.get(key) ?? 0) + 1);
+    increment(this.answered, `${known} ${status}`);
     this.requests++;
     if (method === "PUT") this.puts++;
     if (method === "GET") this.gets++;
@@ -312,6 +307,6 @@ export class Refusals {
   }
 
   note(bound: Bound): void {
-    this.#counts.set(bound, (this.#counts.get(bound) ?? 0) + 1);
+    increment(this.#counts, bound);
   }
 }
