@@ -21,7 +21,7 @@ import serversCss from "../page/servers/servers.css" with { type: "text" };
 import narrowCss from "../page/narrow.css" with { type: "text" };
 import onDemandCss from "../page/on_demand.css" with { type: "text" };
 import { noteBundle } from "./notices.ts";
-import { BuildError, runDeno } from "./run_deno.ts";
+import { BuildError, makeTempFolder, runDeno } from "./run_deno.ts";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 
@@ -78,20 +78,16 @@ export async function withBrowserFiles<Result>(build: (importMap: string) => Pro
   const files: Partial<Record<BrowserFile, string>> = {};
   // One after the other: the first `deno bundle` downloads a program, and two at the same time disturb each other.
   for (const name of names) files[name] = await browserFile(name);
-  const directory = await Deno.makeTempDir({ prefix: "ring-build-" });
-  try {
-    const path = join(directory, "browser_files.ts");
-    // `deno compile` checks its types, so it exports the same names as this module.
-    const text = `const files: Record<string, string> = ${JSON.stringify(files)};
+  await using folder = await makeTempFolder({ prefix: "ring-build-" });
+  const path = join(folder.path, "browser_files.ts");
+  // `deno compile` checks its types, so it exports the same names as this module.
+  const text = `const files: Record<string, string> = ${JSON.stringify(files)};
 export type BrowserFile = string;
 export default (name: BrowserFile): string => files[name] ?? "";
 `;
-    await Deno.writeTextFile(path, text);
-    const map = { "#browser_files": pathToFileURL(path).href };
-    return await build(await writeImportMap(directory, map));
-  } finally {
-    await Deno.remove(directory, { recursive: true });
-  }
+  await Deno.writeTextFile(path, text);
+  const map = { "#browser_files": pathToFileURL(path).href };
+  return await build(await writeImportMap(folder.path, map));
 }
 
 /** A picture of `lib/`, in base64. */
@@ -122,24 +118,20 @@ function withoutLightDark(sheet: string): string {
 
 /** Bundles a script of `lib/` with everything that it imports. */
 async function bundleForBrowsers(main: string, format: "esm" | "iife"): Promise<string> {
-  const directory = await Deno.makeTempDir({ prefix: "ring-build-" });
-  try {
-    const output = join(directory, "script.js");
-    const crypto = new URL("../teaching/lab/node_crypto.ts", import.meta.url).href;
-    const map = await writeImportMap(directory, {
-      "node:crypto": crypto,
-      // The same functions, with the decoders of the browser.
-      "@exodus/bytes/encoding-lite": config.imports["@exodus/bytes/encoding-lite"].replace("-lite", "-browser"),
-    });
-    const flags = ["--platform=browser", `--format=${format}`, "--minify", `--import-map=${map}`];
-    const args = ["bundle", ...flags, "--sourcemap=external", `--output=${output}`, join(root, "lib", main)];
-    const { success, error } = await runDeno(args, { directory: root });
-    if (!success) throw new BuildError(`Cannot bundle lib/${main}.\n${error.trimEnd()}`);
-    await noteBundle(output);
-    return await Deno.readTextFile(output);
-  } finally {
-    await Deno.remove(directory, { recursive: true });
-  }
+  await using folder = await makeTempFolder({ prefix: "ring-build-" });
+  const output = join(folder.path, "script.js");
+  const crypto = new URL("../teaching/lab/node_crypto.ts", import.meta.url).href;
+  const map = await writeImportMap(folder.path, {
+    "node:crypto": crypto,
+    // The same functions, with the decoders of the browser.
+    "@exodus/bytes/encoding-lite": config.imports["@exodus/bytes/encoding-lite"].replace("-lite", "-browser"),
+  });
+  const flags = ["--platform=browser", `--format=${format}`, "--minify", `--import-map=${map}`];
+  const args = ["bundle", ...flags, "--sourcemap=external", `--output=${output}`, join(root, "lib", main)];
+  const { success, error } = await runDeno(args, { directory: root });
+  if (!success) throw new BuildError(`Cannot bundle lib/${main}.\n${error.trimEnd()}`);
+  await noteBundle(output);
+  return await Deno.readTextFile(output);
 }
 
 /** Writes the imports of `deno.json`, with some of them replaced. */

@@ -3,11 +3,12 @@
  * All other files are in a temporary directory, which is removed at the end. On a terminal the ring keeps running until
  * Ctrl-C, so that the user can open its status page.
  */
+import { Buffer } from "node:buffer";
 import { join, resolve as absolute } from "node:path";
 import { fileURLToPath } from "node:url";
 import { compileRing } from "./compile.ts";
 import { getDirectly, withoutSettings } from "./local_ring.ts";
-import { BuildError } from "./run_deno.ts";
+import { BuildError, runBuild } from "./run_deno.ts";
 
 /** How long a server may take to start, in milliseconds. The first start unpacks `./ring`. */
 const startMsMax = 20_000;
@@ -129,7 +130,7 @@ async function compare(
   { port, name }: { readonly port: string; readonly name: string },
 ): Promise<void> {
   const original = await Deno.readFile(sampleFiles + name);
-  if (got.length !== original.length || got.some((byte, index) => byte !== original[index])) {
+  if (Buffer.compare(got, original) !== 0) {
     throw new BuildError(`The file "${name}" at the server on port ${port} differs from the original.`);
   }
   indent(`(the same ${original.length} bytes)`);
@@ -190,16 +191,10 @@ async function showRingAndCleanUp(): Promise<number> {
   }
 }
 
-async function main(): Promise<number> {
+async function main(): Promise<void> {
   Deno.chdir(fileURLToPath(new URL("../../", import.meta.url)));
-  try {
-    await build();
-    return await showRingAndCleanUp();
-  } catch (error) {
-    if (!(error instanceof BuildError)) throw error;
-    console.error(error.message);
-    return 1;
-  }
+  await build();
+  Deno.exit(await showRingAndCleanUp());
 }
 
 /** How much of stdout and of stderr is kept, in characters. */
@@ -282,4 +277,4 @@ function keep(text: string): string {
   return text.slice(-outputLengthMax);
 }
 
-if (import.meta.main) Deno.exit(await main());
+if (import.meta.main) await runBuild(main);

@@ -10,6 +10,7 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { basename, dirname, join, resolve } from "node:path";
+import { gzipSync } from "node:zlib";
 import { isolationFlags } from "./permissions.ts";
 import { type ProgramFiles, writeProgramFiles } from "./program_files.ts";
 import { BuildError, runDeno } from "./run_deno.ts";
@@ -115,16 +116,17 @@ export async function writeSelfExtracting(options: SelfExtractingOptions): Promi
   // The script compares them with the lines of `ls`, which are sorted.
   const names = [...files.keys(), "deno"].sort();
   const programs = new Uint8Array(Buffer.concat(names.flatMap((name) => files.get(name) ?? [])));
-  const packed = await gzip(programs);
-  const { size: runtimeBytes } = await Deno.stat(runtime);
+  const packed = gzipSync(programs);
+  const deno = await Deno.readFile(runtime);
   const script = await fillScript("self_extracting.sh", {
-    CONTENT: await hashContent(runtime, programs),
-    FILES: names.map((name) => `${name}:${files.get(name)?.length ?? runtimeBytes}`).join(" "),
+    // Names the directory that the parts are unpacked into.
+    CONTENT: createHash("sha256").update(programs).update(deno).digest("hex"),
+    FILES: names.map((name) => `${name}:${files.get(name)?.length ?? deno.length}`).join(" "),
     HEAD_BYTES: String(headBytes),
     NAMES: names.join(" "),
     PACKED_BYTES: String(packed.length),
-    RUNTIME_BYTES: String(runtimeBytes),
-    RUNTIME_CRC: String(cksum(await Deno.readFile(runtime))),
+    RUNTIME_BYTES: String(deno.length),
+    RUNTIME_CRC: String(cksum(deno)),
   });
   await Deno.writeFile(output, padHead(script), { createNew: true, mode: 0o755 });
   await Deno.writeFile(output, packed, { append: true });
@@ -145,14 +147,6 @@ function padHead(script: string): Uint8Array {
   return head;
 }
 
-/** The SHA-256 of the programs and the runtime. It names the directory that they are unpacked into. */
-async function hashContent(runtime: string, programs: Uint8Array): Promise<string> {
-  const hash = createHash("sha256").update(programs);
-  const file = await Deno.open(runtime);
-  for await (const chunk of file.readable) hash.update(chunk);
-  return hash.digest("hex");
-}
-
 /** The CRC that the command `cksum` of POSIX prints. Unlike that of gzip, it includes the length. */
 function cksum(bytes: Uint8Array): number {
   const table = Int32Array.from({ length: 256 }, (_, byte) => {
@@ -165,12 +159,6 @@ function cksum(bytes: Uint8Array): number {
   for (let at = 0; at < bytes.length; at++) crc = add(crc, bytes[at]);
   for (let length = bytes.length; length > 0; length >>>= 8) crc = add(crc, length & 0xff);
   return ~crc >>> 0;
-}
-
-/** Compresses bytes. The same bytes give the same result. */
-export async function gzip(bytes: Uint8Array<ArrayBuffer>): Promise<Uint8Array<ArrayBuffer>> {
-  const packed = new Blob([bytes]).stream().pipeThrough(new CompressionStream("gzip"));
-  return new Uint8Array(await new Response(packed).arrayBuffer());
 }
 
 /**

@@ -7,9 +7,9 @@
  */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { packTar, type TarEntry, unpackTar } from "modern-tar";
 import metadata from "../../package.json" with { type: "json" };
-import { gzip } from "./executable.ts";
 import { BuildError } from "./run_deno.ts";
 
 /** The platforms that have images, with the names of their processors in Debian and in the OCI format. */
@@ -105,7 +105,7 @@ interface Layer {
 
 async function makeLayer(entries: readonly TarEntry[], content: string): Promise<Layer> {
   const archive = await packTar(entries);
-  return { data: await gzip(archive), diffId: digest(archive), content };
+  return { data: new Uint8Array(gzipSync(archive)), diffId: digest(archive), content };
 }
 
 function imageConfig(architecture: string, layers: readonly Layer[]): unknown {

@@ -12,7 +12,7 @@ import { makeLibraryFiles } from "./library.ts";
 import { makeManPage } from "./man_page.ts";
 import { builtReach } from "./permissions.ts";
 import { makeProgramFiles, type ProgramFiles, writeProgramFiles } from "./program_files.ts";
-import { BuildError, runBuild } from "./run_deno.ts";
+import { BuildError, makeTempFolder, runBuild } from "./run_deno.ts";
 import { fillScript } from "./start_script.ts";
 import { windowsFields, withWindowsCommand } from "./windows_package.ts";
 
@@ -39,19 +39,15 @@ async function pack(
   output: string,
   { fields, write }: { readonly fields: object; readonly write: (dist: string) => Promise<void> },
 ): Promise<string> {
-  const directory = await Deno.makeTempDir({ prefix: "ring-package-" });
-  try {
-    await write(join(directory, "dist"));
-    for (const name of ["LICENSE", "README.md"]) {
-      await Deno.copyFile(join(root, name), join(directory, name));
-    }
-    // The `prepare` script is only for git. npm would print a warning about it at each installation.
-    const packed = { ...metadata, scripts: undefined, ...fields };
-    await Deno.writeTextFile(join(directory, "package.json"), JSON.stringify(packed, null, 2));
-    return await packWithNpm([], { directory, output });
-  } finally {
-    await Deno.remove(directory, { recursive: true });
+  await using folder = await makeTempFolder({ prefix: "ring-package-" });
+  await write(join(folder.path, "dist"));
+  for (const name of ["LICENSE", "README.md"]) {
+    await Deno.copyFile(join(root, name), join(folder.path, name));
   }
+  // The `prepare` script is only for git. npm would print a warning about it at each installation.
+  const packed = { ...metadata, scripts: undefined, ...fields };
+  await Deno.writeTextFile(join(folder.path, "package.json"), JSON.stringify(packed, null, 2));
+  return await packWithNpm([], { directory: folder.path, output });
 }
 
 /** Writes the command `ring`, its man page, the files of the program and the library into the folder `dist`. */

@@ -6,7 +6,7 @@ import type { BuiltReach } from "../cli/start/reach.ts";
 import type { BundleForm } from "../cli/start/start.ts";
 import { withBrowserFiles } from "./browser_files.ts";
 import { makeNotices } from "./notices.ts";
-import { bundleProgram } from "./run_deno.ts";
+import { bundleProgram, makeTempFolder } from "./run_deno.ts";
 
 /** Files by their names, which need no quotes in a shell. They are in one folder, and Deno runs `start.js`. */
 export type ProgramFiles = ReadonlyMap<string, Uint8Array<ArrayBuffer>>;
@@ -65,12 +65,8 @@ export async function writeProgramFiles(files: ProgramFiles, folder: string): Pr
 
 /** Calls `write` with a temporary path, and returns the file that it has written there. */
 export async function readOutput(write: (path: string) => Promise<void>): Promise<Uint8Array<ArrayBuffer>> {
-  const directory = await Deno.makeTempDir({ prefix: "ring-build-" });
-  try {
-    const path = join(directory, "output.js");
-    await write(path);
-    return await Deno.readFile(path);
-  } finally {
-    await Deno.remove(directory, { recursive: true });
-  }
+  await using folder = await makeTempFolder({ prefix: "ring-build-" });
+  const path = join(folder.path, "output.js");
+  await write(path);
+  return await Deno.readFile(path);
 }

@@ -17,7 +17,7 @@
  *
  * Arguments such as `linux-arm64` choose the platforms.
  */
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { unpackTar } from "modern-tar";
@@ -26,7 +26,7 @@ import { writeDebianPackage } from "./debian.ts";
 import { writeSelfExtracting } from "./executable.ts";
 import { imageArchitectures, writeImage } from "./image.ts";
 import { makePackage, makeWindowsPackage, packWithNpm } from "./package.ts";
-import { BuildError, runBuild } from "./run_deno.ts";
+import { BuildError, makeTempFolder, runBuild } from "./run_deno.ts";
 import { windowsRuntime, writeWindowsArchive } from "./windows_package.ts";
 
 const windowsPlatform = "windows-x64";
@@ -55,24 +55,20 @@ export async function makeRelease(
     throw new BuildError(`There is no platform "${unknown}": use ${[...runtimes.keys()].join(", ")}.`);
   }
   await Deno.mkdir(output, { recursive: true });
-  const directory = await Deno.makeTempDir({ dir: output, prefix: ".release-" });
-  try {
-    const files = join(directory, "files");
-    await Deno.mkdir(files);
-    const platforms = [...runtimes].filter(([name]) => chosen.length === 0 || chosen.includes(name));
-    await writeFiles(files, { directory, platforms, print });
-    const names = [...Deno.readDirSync(files)].map(({ name }) => name).sort();
-    const sums: string[] = [];
-    for (const name of names) sums.push(`${await hashFile(join(files, name))}  ${name}\n`);
-    await Deno.writeTextFile(join(files, "SHA256SUMS"), sums.join(""));
-    for (const { name } of Deno.readDirSync(output)) {
-      if (name.startsWith("ring-")) await Deno.remove(join(output, name));
-    }
-    for (const name of [...names, "SHA256SUMS"]) {
-      await Deno.rename(join(files, name), join(output, name));
-    }
-  } finally {
-    await Deno.remove(directory, { recursive: true });
+  await using folder = await makeTempFolder({ dir: output, prefix: ".release-" });
+  const files = join(folder.path, "files");
+  await Deno.mkdir(files);
+  const platforms = [...runtimes].filter(([name]) => chosen.length === 0 || chosen.includes(name));
+  await writeFiles(files, { directory: folder.path, platforms, print });
+  const names = [...Deno.readDirSync(files)].map(({ name }) => name).sort();
+  const sums: string[] = [];
+  for (const name of names) sums.push(`${hash("sha256", await Deno.readFile(join(files, name)), "hex")}  ${name}\n`);
+  await Deno.writeTextFile(join(files, "SHA256SUMS"), sums.join(""));
+  for (const { name } of Deno.readDirSync(output)) {
+    if (name.startsWith("ring-")) await Deno.remove(join(output, name));
+  }
+  for (const name of [...names, "SHA256SUMS"]) {
+    await Deno.rename(join(files, name), join(output, name));
   }
 }
 
@@ -134,12 +130,6 @@ function fileIn(files: ReadonlyMap<string, Uint8Array<ArrayBuffer>>, name: strin
   const file = files.get(name);
   if (file === undefined) throw new BuildError(`Cannot make the release: a package lacks ${name}.`);
   return file;
-}
-
-async function hashFile(path: string): Promise<string> {
-  const hash = createHash("sha256");
-  for await (const chunk of (await Deno.open(path)).readable) hash.update(chunk);
-  return hash.digest("hex");
 }
 
 if (import.meta.main) {

@@ -20,6 +20,12 @@ export async function runBuild(build: () => Promise<void>): Promise<void> {
   }
 }
 
+/** Makes a temporary folder, which is removed with its files when the result is disposed of. */
+export async function makeTempFolder(options: Deno.MakeTempOptions): Promise<{ path: string } & AsyncDisposable> {
+  const path = await Deno.makeTempDir(options);
+  return { path, [Symbol.asyncDispose]: () => Deno.remove(path, { recursive: true }) };
+}
+
 /** How to run Deno. */
 export interface RunOptions {
   /** The working directory. */
