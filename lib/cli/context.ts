@@ -160,7 +160,7 @@ export class CommandContext extends Remote implements Report {
       this.onNoConnection?.(error);
       const { secret } = this.#options.joined ?? {};
       const hasSecret = secret !== undefined && (secret.user ?? secret.computer) === undefined;
-      if (hasSecret && error instanceof RingError && error.cause instanceof HandshakeError) {
+      if (hasSecret && isRefused) {
         const { kind, message, cause } = error;
         throw new RingError(kind, `${message}. If the secret was changed, run \`ring join\` with a new invitation`, {
           cause,

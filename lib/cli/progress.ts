@@ -1,5 +1,6 @@
 /** The progress bar for transfers that take more than a second. It is shown on stderr, if that is a terminal. */
 import { numberText, sizeText } from "../runtime/counts.ts";
+import { ignoring } from "../runtime/errors.ts";
 import type { Progress, ProgressTotals } from "../sync/report.ts";
 
 /** How long a transfer runs before the bar appears, in milliseconds. */
@@ -140,11 +141,8 @@ export class ProgressBar implements Progress {
   }
 
   #write(text: string): void {
-    try {
-      Deno.stderr.writeSync(new TextEncoder().encode(text));
-    } catch (error) {
-      if (!(error instanceof Deno.errors.BrokenPipe)) throw error; // The terminal was closed.
-    }
+    // The terminal may have been closed.
+    ignoring([Deno.errors.BrokenPipe], () => Deno.stderr.writeSync(new TextEncoder().encode(text)));
   }
 }
 
@@ -156,10 +154,6 @@ function bar(share: number, columns: number): string {
 }
 
 function terminalColumns(): number {
-  try {
-    return Deno.consoleSize().columns || terminalColumnsDefault;
-  } catch (error) {
-    if (error instanceof Error) return terminalColumnsDefault; // Not a terminal.
-    throw error;
-  }
+  // Fails if there is no terminal.
+  return ignoring([Error], () => Deno.consoleSize().columns) || terminalColumnsDefault;
 }

@@ -86,7 +86,6 @@ export interface PutOptions {
   readonly replaces?: Replaceable;
   /**
    * Stores the content on all servers, but does not replace the file yet: a later {@linkcode RingClient.change} does.
-   * The server has to support this: then its status has `changes`.
    */
   readonly beside?: boolean;
   /**

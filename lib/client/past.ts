@@ -49,13 +49,11 @@ export async function* readLog(
   const seen = new Set<string>();
   let before: Stamp | undefined;
   do {
-    const request: ClientRequest = {
+    const answer = await pipeline.expect({
       type: "LOG",
       ...(limit === Infinity ? {} : { limit: limit - seen.size }),
       ...(before === undefined ? {} : { before }),
-    };
-    const answer = await pipeline.ask(request);
-    if (answer.type !== "LOG") throw refusal(answer, request);
+    });
     for (const command of answer.commands) {
       // A long command may be on several pages. Only its first entry is returned.
       const key = command.id || `${command.until}`;
@@ -68,9 +66,7 @@ export async function* readLog(
 
 /** See `RingClient.keptFrom`. */
 export async function readKeptFrom(pipeline: Pipeline): Promise<number> {
-  const request: ClientRequest = { type: "LOG", limit: 1 };
-  const answer = await pipeline.ask(request);
-  if (answer.type !== "LOG") throw refusal(answer, request);
+  const answer = await pipeline.expect({ type: "LOG", limit: 1 });
   return answer.keptFrom;
 }
 
@@ -81,9 +77,7 @@ export async function* readVersions(
 ): AsyncGenerator<FileRecord, void, void> {
   let before: Stamp | undefined;
   do {
-    const request: ClientRequest = { type: "VERSIONS", ...query, ...(before === undefined ? {} : { before }) };
-    const answer = await pipeline.ask(request);
-    if (answer.type !== "VERSIONS") throw refusal(answer, request);
+    const answer = await pipeline.expect({ type: "VERSIONS", ...query, ...(before === undefined ? {} : { before }) });
     yield* answer.records;
     before = answer.next;
   } while (before !== undefined);
@@ -91,9 +85,7 @@ export async function* readVersions(
 
 /** See `RingClient.newestVersion`. */
 export async function readNewestVersion(pipeline: Pipeline, name: string): Promise<FileRecord | undefined> {
-  const request: ClientRequest = { type: "VERSIONS", item: name, anywhere: true };
-  const answer = await pipeline.ask(request);
-  if (answer.type !== "VERSIONS") throw refusal(answer, request);
+  const answer = await pipeline.expect({ type: "VERSIONS", item: name, anywhere: true });
   const { records: [newest], dropped = "" } = answer;
   return dropped > (newest?.stamp ?? "") ? tombstoneOf(name, dropped) : newest;
 }

@@ -16,7 +16,7 @@ import { ConnectionError, type FrameConnection } from "../protocol/wire/connecti
 import { decodeAnswer, decodeIncoming, encodeRequest } from "../protocol/wire/messages.ts";
 import { ProtocolError } from "../protocol/wire/protocol_error.ts";
 import { type Address, localAddressOf } from "../ring/address.ts";
-import { describe } from "./answer.ts";
+import { describe, refusal } from "./answer.ts";
 import { answerMsMax, isSlow } from "./limit.ts";
 import { reasonOf } from "./reason.ts";
 import { RingError } from "./ring_error.ts";
@@ -32,6 +32,8 @@ export interface PipelineOptions {
   /** Whether only slow requests get more time. */
   readonly isStrict?: boolean;
 }
+
+type AnswerTo<Type> = Extract<ClientAnswer, { type: Type }>;
 
 /** The requests and answers of one connection. */
 export class Pipeline {
@@ -68,8 +70,8 @@ export class Pipeline {
    */
   async ask(request: ClientRequest, upload?: Uint8Array | SentBody): Promise<ClientAnswer> {
     if (this.closed) throw this.#failed(request, { unsent: true });
-    const refusal = refusalOf(request);
-    if (refusal !== undefined) return refusal;
+    const refused = refusalOf(request);
+    if (refused !== undefined) return refused;
     const before = this.#answered;
     const turn = Promise.withResolvers<void>();
     this.#answered = turn.promise;
@@ -89,6 +91,13 @@ export class Pipeline {
       if (upload.failure !== undefined) throw upload.failure.error;
       throw this.#failed(request, { cause: error, unsent: !upload.complete });
     }
+  }
+
+  /** As {@linkcode ask}, but throws the server's refusal unless the answer has the type of the request. */
+  async expect<Type extends ClientRequest["type"]>(request: ClientRequest & { type: Type }): Promise<AnswerTo<Type>> {
+    const answer = await this.ask(request);
+    if (answer.type !== request.type) throw refusal(answer, request);
+    return answer as AnswerTo<Type>;
   }
 
   /**

@@ -5,6 +5,7 @@
  * stalled (`lib/protocol/wire/stall.ts`).
  */
 import type { ByteStream } from "../protocol/wire/byte_stream.ts";
+import { type Clock, systemClock } from "../runtime/clock.ts";
 
 /** The lowest limit, in bytes per second. Below it, the 32 connections of an upload would stall. */
 export const rateMin = 10_000;
@@ -18,15 +19,7 @@ const sliceMs = 50;
 const burstMs = 100;
 
 /** The time, for tests. All values are in milliseconds. */
-export interface RateClock {
-  now(): number;
-  sleep(ms: number): Promise<void>;
-}
-
-const realClock: RateClock = {
-  now: () => performance.now(),
-  sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
-};
+export type RateClock = Pick<Clock, "now" | "sleep">;
 
 /** The limit of one command. Each direction has the whole rate. */
 export class RateLimit {
@@ -35,7 +28,7 @@ export class RateLimit {
   /** When all bytes that have passed so far would have passed at the limit. */
   readonly #freeAt = { read: -Infinity, write: -Infinity };
 
-  constructor(bytesPerSecond: number, clock = realClock) {
+  constructor(bytesPerSecond: number, clock: RateClock = systemClock) {
     this.#bytesPerMs = bytesPerSecond / 1000;
     this.#clock = clock;
   }

@@ -16,7 +16,7 @@ import { type Address, isHidden, localAddressOf } from "../ring/address.ts";
 import { type ConnectOptions, RingClient } from "./client.ts";
 import { connectToFirst } from "./first_answer.ts";
 import { type Repeatable, Restarts } from "./restarts.ts";
-import { BusyError, RingError } from "./ring_error.ts";
+import { BusyError, isUnavailable, RingError, unlessFailed } from "./ring_error.ts";
 import { UploadLimit, uploadsMax } from "./upload_limit.ts";
 
 /** How long to wait for an answer before the next server of a joined ring is asked, too, in milliseconds. */
@@ -215,11 +215,8 @@ export class Remote {
   async change(send: (client: RingClient) => Promise<FileAnswer>): Promise<FileAnswer> {
     const answer = await this.ask((client) => this.repeat(client, { request: send, isIdempotent: false }));
     if (answer.unstoredAt === undefined) return answer;
-    const { members = [] } = await this.ask((client) => client.status()).catch((error) => {
-      // The change has succeeded all the same.
-      if (error instanceof RingError) return { members: undefined };
-      throw error;
-    });
+    // If this fails, the change has succeeded all the same.
+    const { members = [] } = await unlessFailed(this.status()) ?? {};
     for (const id of answer.unstoredAt) {
       const { name, address = id } = members.find((member) => member.id === id) ?? {};
       const shown = localAddressOf(address);
@@ -436,7 +433,7 @@ export class Remote {
       try {
         return await this.ask(request);
       } catch (error) {
-        if (this.#lacksStandIn && error instanceof RingError && error.kind === "unavailable") {
+        if (this.#lacksStandIn && isUnavailable(error)) {
           // The other servers may have been comparing their files for a moment.
           await this.useStandIn();
           if (!this.#lacksStandIn) continue;

@@ -1,6 +1,7 @@
 /** Lets an upload go on when its server restarts: at another server, or at the same one when it is back. */
+import { systemClock } from "../runtime/clock.ts";
 import type { RingClient } from "./client.ts";
-import { RingError, StoppingError } from "./ring_error.ts";
+import { isUnavailable, RingError, StoppingError } from "./ring_error.ts";
 
 /** How long a command waits for a server, in milliseconds. A restart takes a few seconds. */
 export const restartMsMax = 15_000;
@@ -30,7 +31,7 @@ export class Restarts {
       } catch (error) {
         this.#deadline ??= performance.now() + restartMsMax;
         if (!isUnavailable(error) || performance.now() >= this.#deadline) throw error;
-        await pause();
+        await systemClock.sleep(pauseMs);
       }
     }
   }
@@ -54,17 +55,9 @@ export class Restarts {
       } finally {
         if (client !== first) client.close();
       }
-      await pause();
+      await systemClock.sleep(pauseMs);
       // The error of the request says whether the write may have been done.
       client = await connect().catch(() => Promise.reject(failure));
     }
   }
-}
-
-function isUnavailable(error: unknown): boolean {
-  return error instanceof RingError && error.kind === "unavailable";
-}
-
-function pause(): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, pauseMs));
 }

@@ -62,6 +62,26 @@ export class NoSpaceError extends RingError {
   }
 }
 
+/** Whether a request has failed, has written nothing, and may succeed later. */
+export function isUnavailable(error: unknown): boolean {
+  return error instanceof RingError && error.kind === "unavailable";
+}
+
+/** Whether a request has failed because of its server, and not because of the request. */
+export function isUnanswered(error: unknown): error is RingError {
+  return error instanceof RingError && (error.kind === "unavailable" || error.kind === "unknown");
+}
+
+/** The answer to a request; `undefined` after a {@linkcode RingError}. */
+export async function unlessFailed<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
+  try {
+    return await asked;
+  } catch (error) {
+    if (error instanceof RingError) return undefined;
+    throw error;
+  }
+}
+
 /** The kind of error for an HTTP status of 400 or above. */
 export function kindOfStatus(status: number): RingErrorKind {
   switch (status) {

@@ -5,6 +5,7 @@ import { computerPassword } from "../protocol/internal_files/computer.ts";
 import { type Fingerprint, fingerprintsOf, readFingerprints } from "../protocol/wire/fingerprint.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import { type Address, parseAddress } from "../ring/address.ts";
+import { ignoring } from "../runtime/errors.ts";
 import { readPrivateFile, writePrivateFile } from "../sync/folder/write_file.ts";
 import { LocalError } from "../sync/local_error.ts";
 import { userFolder } from "../runtime/system/files.ts";
@@ -139,11 +140,8 @@ export class JoinedRings {
 
   /** Notes which server answers, for the commands of the next minutes. It is no error if that cannot be written. */
   noteAnswering(ring: JoinedRing, address: Address): void {
-    try {
-      writePrivateFile(`${this.#folder}/${fileOf(ring)}${answeringEnding}`, `${Date.now()} ${address}`);
-    } catch (error) {
-      if (!(error instanceof LocalError)) throw error;
-    }
+    const path = `${this.#folder}/${fileOf(ring)}${answeringEnding}`;
+    ignoring([LocalError], () => writePrivateFile(path, `${Date.now()} ${address}`));
   }
 }
 
@@ -179,12 +177,8 @@ export function withFirst(first: Address, others: readonly Address[]): readonly 
 }
 
 function namesIn(folder: string): readonly string[] {
-  try {
-    return [...Deno.readDirSync(folder)].map(({ name }) => name).filter((name) => name.endsWith(".json"));
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return [];
-    throw error;
-  }
+  const entries = ignoring([Deno.errors.NotFound], () => [...Deno.readDirSync(folder)]) ?? [];
+  return entries.map(({ name }) => name).filter((name) => name.endsWith(".json"));
 }
 
 /** Reads the content of a file; `undefined` if it is not valid. */

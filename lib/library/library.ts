@@ -8,7 +8,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { RingClient } from "../client/client.ts";
 import { connectToFirst } from "../client/first_answer.ts";
 import { acceptInvitation } from "../client/invitation.ts";
-import { RingError } from "../client/ring_error.ts";
+import { isUnanswered, isUnavailable, RingError } from "../client/ring_error.ts";
 import { secretOf } from "../client/secret_text.ts";
 import { isInternalFile, quoteText } from "../protocol/records/name.ts";
 import { longAddress, parseInvitation } from "../protocol/wire/invitation.ts";
@@ -19,7 +19,7 @@ import { messageOf } from "../runtime/errors.ts";
 import { checkContent, checkOptions, checkText } from "./arguments.ts";
 import { type JoinedRing, JoinedRings } from "./joined_rings.ts";
 import type { Change, ConnectOptions, Ring, RingFile } from "./library.d.ts";
-import { isUnanswered, ServerPool } from "./server_pool.ts";
+import { ServerPool } from "./server_pool.ts";
 
 export { RingError };
 
@@ -277,8 +277,4 @@ function asRingError(error: unknown): RingError {
   if (!(error instanceof RingError)) return new RingError("failed", message, { cause: error });
   const isRefused = error.kind === "failed" && error.cause instanceof HandshakeError;
   return isRefused ? new RingError("forbidden", message, { cause: error.cause }) : error;
-}
-
-function isUnavailable(error: unknown): boolean {
-  return error instanceof RingError && error.kind === "unavailable";
 }

@@ -3,7 +3,7 @@
  * large does not disturb the others. One more connection asks for the status: it finds new servers, and a silent one.
  */
 import { type ConnectOptions, RingClient } from "../client/client.ts";
-import { RingError } from "../client/ring_error.ts";
+import { isUnanswered, RingError } from "../client/ring_error.ts";
 import { type Address, localAddressOf, parseAddress } from "../ring/address.ts";
 
 /** How many calls run at the same time. Further ones wait. */
@@ -11,11 +11,6 @@ const callsMax = 32;
 
 /** How long an unused connection is kept, in milliseconds. A server closes it after five minutes. */
 const idleMsMax = 30_000;
-
-/** Whether a call has failed because of its server, and not because of its request. */
-export function isUnanswered(error: unknown): boolean {
-  return error instanceof RingError && ["unavailable", "unknown"].includes(error.kind);
-}
 
 /** The connections to one server. */
 export class ServerPool {

@@ -22,7 +22,7 @@ import { sizeText } from "../../runtime/counts.ts";
 import { findMeantAmong, sampleNames } from "../../sync/access/meant_place.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { findPublic } from "../../sync/public_places.ts";
-import { findRecord, readText } from "../../sync/ring_files.ts";
+import { findRecord, hasFiles, readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import { assertNoKey } from "../connection/credential_files.ts";
@@ -209,7 +209,7 @@ async function reportIfMistyped(
   if (folder === "" || await findRecord(client, internalNames.markers + folder.slice(0, -1))) return;
   const { mounts = [] } = await client.status();
   if (mounts.some((mount) => folder.startsWith(mount))) return;
-  for await (const _ of client.list(folder)) return;
+  if (await hasFiles(client, folder)) return;
   const folders = [...new Set((await sampleNames(client)).flatMap((name) => [...foldersAbove(name)]))].filter((other) =>
     !folder.startsWith(other)
   );
@@ -260,11 +260,8 @@ async function removeKey(client: RingClient, context: CommandContext, given: Giv
   const name = given.argument.text;
   const error = keyNameError(name);
   if (error !== undefined) throw new UsageError(error, "ring key");
-  try {
-    await client.delete(keyFileOf(name));
-  } catch (error) {
-    if (!(error instanceof RingError && error.kind === "notFound")) throw error;
-    throw new RingError("notFound", `There is no key ${name}; \`ring key list\` shows them`, { cause: error });
+  if (await unlessMissing(client.delete(keyFileOf(name))) === undefined) {
+    throw new RingError("notFound", `There is no key ${name}; \`ring key list\` shows them`);
   }
   context.print(`removed ${name}`);
   return { name };

@@ -19,7 +19,7 @@ import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
 import { assertConsent } from "../../sync/consent.ts";
 import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
 import { formatTime, timeExamples } from "../../sync/past_time.ts";
-import { findEarlierFolder } from "../../sync/ring_files.ts";
+import { findEarlierFolder, hasFiles } from "../../sync/ring_files.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
 import { filesText, judge, reportGains, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
 import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
@@ -227,7 +227,7 @@ async function readPlan(
 async function assertSiteStays(context: CommandContext, steps: readonly PlannedStep[]): Promise<void> {
   if (shownSteps(steps).some(({ to }) => to !== undefined)) return;
   const count = steps.filter((step) => obstacleTo(step) === undefined && !isMarker(step.item)).length;
-  const { files } = await context.ask((client) => client.status());
+  const { files } = await context.status();
   if (count * 2 <= files) return;
   confirmDeletion(`${numberText(count)} of ${countText(files, "file")} in the ring`, "undone");
 }
@@ -382,9 +382,7 @@ async function assertExisted(
 /** Whether there is a folder of this name, or was one at that time. */
 async function isFolder(client: RingClient, { name, time }: { name: string; time: number }): Promise<boolean> {
   const { steps } = await client.plan({ prefix: `${name}/`, at: time });
-  if (steps.length > 0) return true;
-  for await (const _ of client.list(`${name}/`)) return true;
-  return false;
+  return steps.length > 0 || await hasFiles(client, `${name}/`);
 }
 
 /** A plan, and how to report it. */

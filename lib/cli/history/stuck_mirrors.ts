@@ -1,6 +1,6 @@
 /** Finds the mirrors that may overwrite restored files: a restore frees space, and they then send what was refused. */
 import type { Remote } from "../../client/remote.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { unlessFailed } from "../../client/ring_error.ts";
 import type { ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
 import { printable } from "../../protocol/records/name.ts";
 import { nameMirror } from "../../status/mirrors.ts";
@@ -8,19 +8,14 @@ import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
 
 /** A warning for each mirror that is stuck with files of this name or folder. Call this before the restore. */
 export async function describeStuckMirrors(remote: Remote, name: string): Promise<readonly string[]> {
-  try {
-    const { mirrors } = await remote.ask(async (client) => readMirrorList(client, await client.status()));
-    return mirrors.filter((mirror) => isStuckAt(mirror, name)).map((mirror) =>
-      printable(
-        `The mirror ${mirror.path} on ${nameMirror(mirror)} ${mirror.state === "away" ? "is off, and " : ""}` +
-          "may still send changes of these files. If they are unwanted, repeat the restore after it has sent them",
-      )
-    );
-  } catch (error) {
-    // The restore reports it.
-    if (error instanceof RingError) return [];
-    throw error;
-  }
+  // The restore reports a failure.
+  const list = await unlessFailed(remote.ask(async (client) => readMirrorList(client, await client.status())));
+  return (list?.mirrors ?? []).filter((mirror) => isStuckAt(mirror, name)).map((mirror) =>
+    printable(
+      `The mirror ${mirror.path} on ${nameMirror(mirror)} ${mirror.state === "away" ? "is off, and " : ""}` +
+        "may still send changes of these files. If they are unwanted, repeat the restore after it has sent them",
+    )
+  );
 }
 
 /** Whether a mirror has changes at this name or folder that it could not transfer. */

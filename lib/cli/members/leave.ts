@@ -1,7 +1,7 @@
 /** `ring leave`: removes a running server from the ring. */
 import type { RingClient } from "../../client/client.ts";
 import { Remote } from "../../client/remote.ts";
-import { BusyError, RingError } from "../../client/ring_error.ts";
+import { BusyError, RingError, unlessFailed } from "../../client/ring_error.ts";
 import type { JoinedRing } from "../../library/joined_rings.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { isAsReachable, reachableAddresses } from "../../protocol/wire/entrances.ts";
@@ -46,7 +46,7 @@ asks first in that case.
   async run(context, given) {
     const yes = given.has("yes");
     await chooseServer(context, { asks: mayAsk({ yes }) });
-    confirmCutOff(context, { status: await context.ask((client) => client.status()), yes });
+    confirmCutOff(context, { status: await context.status(), yes });
     for (let progressAt = -Infinity;;) {
       try {
         return await context.ask((client) => leave(context, { client, yes }));
@@ -108,9 +108,7 @@ async function closesWithin(client: RingClient, msMax: number): Promise<boolean>
   while (!client.closed && performance.now() < giveUpAt) {
     await new Promise((resolve) => setTimeout(resolve, lookMs));
     // Only a request notices the end of the connection.
-    await client.status().catch((error) => {
-      if (!(error instanceof RingError)) throw error;
-    });
+    await unlessFailed(client.status());
   }
   return client.closed;
 }
@@ -135,11 +133,7 @@ async function chooseServer(context: CommandContext, { asks }: { readonly asks: 
 /** The servers of a ring that answer at an address of this machine. */
 async function findRunningHere(context: CommandContext, ring: JoinedRing): Promise<readonly Address[]> {
   const readOptions = async () => ({ ...await context.connectOptions(), secret: ring.secret });
-  const statusAt = (addresses: readonly Address[]) =>
-    new Remote({ addresses, readOptions }).status().catch((error) => {
-      if (error instanceof RingError) return undefined;
-      throw error;
-    });
+  const statusAt = (addresses: readonly Address[]) => unlessFailed(new Remote({ addresses, readOptions }).status());
   // The saved addresses may lack a new server.
   const { members = [] } = await statusAt(ring.addresses) ?? {};
   refuseWithoutPrompt({ name: "sys", kind: "networkInterfaces" });

@@ -1,6 +1,7 @@
 /** The question before a first start merges two folders that both have files: they may be those of two people. */
 import { isInternalFile, printable } from "../../protocol/records/name.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { Selection } from "../../sync/folder/selection.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { MirroredPlace } from "../../sync/mirror/start/mirrored_place.ts";
@@ -54,11 +55,6 @@ function* filesBelow(folder: string, options: { root: string; selection: Selecti
 }
 
 function readableEntries(path: string): readonly Deno.DirEntry[] {
-  try {
-    return [...Deno.readDirSync(path)];
-  } catch (error) {
-    // The mirror reports such a folder later.
-    if (error instanceof Deno.errors.PermissionDenied || error instanceof Deno.errors.NotFound) return [];
-    throw error;
-  }
+  // The mirror reports an unreadable folder later.
+  return ignoring([Deno.errors.PermissionDenied, Deno.errors.NotFound], () => [...Deno.readDirSync(path)]) ?? [];
 }

@@ -1,6 +1,7 @@
 /** Keeps the service from starting without its data: it would be an empty ring with a new secret, or a new member. */
 import { resolve } from "node:path";
 import { quotePath } from "../../protocol/records/name.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { runningFile, serviceFolder } from "../../runtime/system/service_files.ts";
 import { isInUse } from "../../storage/system/data_directory.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -60,10 +61,5 @@ export function dataFolderOf({ data, options: { port } }: ServeCommand, root = s
 
 /** The result of `read`; `undefined` if it cannot read, as on a broken disk that is being replaced. */
 export function unlessUnreadable<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof LocalError) return undefined;
-    throw error;
-  }
+  return ignoring([LocalError], read);
 }

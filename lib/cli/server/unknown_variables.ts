@@ -1,5 +1,6 @@
 /** Finds misspelt variables: a server with `RING_PRIVAT=true` would start a public ring without a word. */
 import { printable } from "../../protocol/records/name.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { connectionFlags } from "../flags/common_flags.ts";
 import { nearestFlag } from "../flags/parse_flags.ts";
 import { variableOf } from "../flags/variables.ts";
@@ -30,10 +31,5 @@ export function warningsAbout(environment: Readonly<Record<string, string>>): re
 /** The variables of this process; none if it may not list them, as with `deno run --allow-env=RING_*` alone. */
 export function listVariables(): Readonly<Record<string, string>> {
   if (Deno.permissions.querySync({ name: "env" }).state === "prompt") return {};
-  try {
-    return Deno.env.toObject();
-  } catch (error) {
-    if (error instanceof Deno.errors.NotCapable) return {};
-    throw error;
-  }
+  return ignoring([Deno.errors.NotCapable], () => Deno.env.toObject()) ?? {};
 }

@@ -9,6 +9,7 @@ import { basename, dirname, resolve } from "node:path";
 import { optional } from "../../protocol/field.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import { escapeXml } from "../../protocol/xml.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { fullBuildText, isPlainBuild, readVariable } from "../../runtime/permissions.ts";
 import { userFolder } from "../../runtime/system/files.ts";
 import { systemOf } from "../../runtime/system/system.ts";
@@ -171,13 +172,8 @@ export function privatePartOf(program: string): string | undefined {
   const folders: string[] = [];
   for (let path = program; path !== dirname(path); path = dirname(path)) folders.unshift(path);
   const isPrivate = (path: string) => ((Deno.statSync(path).mode ?? 0) & 0o001) === 0;
-  try {
-    return folders.find(isPrivate);
-  } catch (error) {
-    // The program may be on another machine.
-    if (error instanceof Deno.errors.NotFound) return undefined;
-    throw error;
-  }
+  // The program may be on another machine.
+  return ignoring([Deno.errors.NotFound], () => folders.find(isPrivate));
 }
 
 /**

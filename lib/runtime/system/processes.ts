@@ -5,6 +5,7 @@
  * no sandbox: the program can do everything that the user can.
  */
 import { win32 } from "node:path";
+import { ignoring } from "../errors.ts";
 import { readVariable } from "../permissions.ts";
 import { system } from "./system.ts";
 import { programVariables } from "./windows.ts";
@@ -58,13 +59,8 @@ const unixPrograms: Programs = {
     }).spawn();
   },
   kill({ pid }) {
-    try {
-      Deno.kill(-pid, "SIGKILL");
-    } catch (error) {
-      // The group has ended already. macOS denies signals to a group of zombies.
-      const { NotFound, PermissionDenied } = Deno.errors;
-      if (!(error instanceof NotFound || error instanceof PermissionDenied)) throw error;
-    }
+    // The group may have ended already. macOS denies signals to a group of zombies.
+    ignoring([Deno.errors.NotFound, Deno.errors.PermissionDenied], () => Deno.kill(-pid, "SIGKILL"));
     return Promise.resolve();
   },
   // A limit of the kernel, such as `ulimit -v`, would count the address space. Java, Go and Node reserve gigabytes of
@@ -129,14 +125,8 @@ export const programs: Programs = system.name === "Windows" ? windowsPrograms : 
 
 function findOnWindows(name: string, directory = "."): string | undefined {
   const folders = { directory: win32.resolve(directory), path: readVariable("PATH") ?? "" };
-  return windowsCandidates(name, folders).find((path) => {
-    try {
-      // The aliases of the Microsoft Store can be started, but not opened.
-      return !Deno.lstatSync(path).isDirectory;
-    } catch {
-      return false; // the next folder of the PATH may have it
-    }
-  });
+  // The aliases of the Microsoft Store can be started, but not opened. After an error, the next folder may have it.
+  return windowsCandidates(name, folders).find((path) => ignoring([Error], () => !Deno.lstatSync(path).isDirectory));
 }
 
 /**
