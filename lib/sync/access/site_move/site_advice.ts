@@ -41,7 +41,7 @@ export function* describeNeeds(
     yield `restic or Terraform use these${namesText(data)}. Give those programs the address of the web UI`;
   }
   for (const { address } of status.members.filter(({ status }) => status === "dead")) {
-    yield `${localAddressOf(address)} is not running: upgrade it before it starts. ` +
+    yield `${localAddressOf(address)} is not running. ` +
       "If it serves other folders with --domain, they may move or become private: check them afterwards";
   }
   if (isShown) yield `At addresses without a domain, /${site} becomes /`;
