@@ -42,6 +42,16 @@ declare module "@std/cli" {
   ): { _: (string | number)[]; [flag: string]: unknown };
 }
 
+declare module "@std/data-structures/binary-heap" {
+  export class BinaryHeap<T> {
+    constructor(compare: (a: T, b: T) => number);
+    readonly length: number;
+    peek(): T | undefined;
+    pop(): T | undefined;
+    push(value: T): number;
+  }
+}
+
 declare module "@std/fmt/bytes" {
   export function format(bytes: number, options?: { binary?: boolean }): string;
 }

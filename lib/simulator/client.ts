@@ -74,7 +74,6 @@ export interface Operation {
   readonly ask: FileRequest;
   readonly server: string;
   readonly invokedAt: number;
-  answeredAt?: number;
   /** `closed`: the server ended. `timeout`: there was no answer. */
   answer?: FileAnswer | "closed" | "timeout";
 }
@@ -183,7 +182,6 @@ export class Client {
     const world = this.#world;
     if (operation.answer !== undefined) return;
     operation.answer = answer;
-    operation.answeredAt = world.now;
     const outcome = typeof answer === "string" ? answer : String(answer.status);
     world.trace.line(world.now, operation.client, `hears ${outcome} from ${operation.server}`);
     if (typeof answer === "string") world.statistics.countSituation("a client gets no answer");

@@ -118,6 +118,11 @@ export class World {
     return this.#now;
   }
 
+  /** The disks of all servers, and those that were lost. */
+  get allDisks(): readonly Disk[] {
+    return [...this.servers.map(({ disk }) => disk), ...this.retired];
+  }
+
   /** The time of the next event; `undefined` if there is none. */
   get nextAt(): number | undefined {
     return this.#queue.nextAt;

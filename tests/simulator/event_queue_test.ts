@@ -22,7 +22,7 @@ Deno.test("EventQueue keeps its order when events are added between calls of pop
   queue.push(5, () => seen.push("second of 5"));
   queue.push(3, () => seen.push("3"));
   assertEquals(queue.nextAt, 3);
-  while (queue.size > 0) queue.pop()?.run();
+  while (queue.nextAt !== undefined) queue.pop()?.run();
   assertEquals(seen, ["1", "3", "first of 5", "second of 5"]);
   assertEquals(queue.pop(), undefined);
 });

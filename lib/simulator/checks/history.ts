@@ -208,7 +208,7 @@ export class History {
         stamp.endsWith(server.disk.id) && (this.#madeAt.get(stamp) ?? 0) >= askedAt;
       if (!isAsked) continue;
       this.#refused.set(stamp, { at: this.#world.now, live: new Set(this.#believed(process)) });
-      const holder = this.#disks().find((disk) => disk.look(name)?.stamp === stamp);
+      const holder = this.#world.allDisks.find((disk) => disk.look(name)?.stamp === stamp);
       assertCheck(
         holder === undefined,
         "refusals",
@@ -238,7 +238,7 @@ export class History {
       () => `${server.name} acknowledged "${ask.item}" below ${knew.stamp}, which it had before`,
     );
     this.#assertOrder(server, { answering, record });
-    const holders = this.#disks().filter((disk) => this.holds(disk, record));
+    const holders = this.#world.allDisks.filter((disk) => this.holds(disk, record));
     const believed = this.#believed(process);
     this.#world.checks.coverage.assertAllHeard(server, { answering, believed });
     for (const disk of believed) {
@@ -436,21 +436,17 @@ export class History {
   /** The disks of the members that a process considers live, and its own. */
   #believed(process: Process): readonly Disk[] {
     const live = new Set(process.members.filter(isLive).map(({ id }) => id));
-    return this.#disks().filter((disk) => live.has(disk.id) || disk.id === process.id);
+    return this.#world.allDisks.filter((disk) => live.has(disk.id) || disk.id === process.id);
   }
 
   /** The disks of members that a process declares dead at this moment, perhaps after it has counted them. */
   #givenUpBy(server: Server, believed: readonly Disk[]): readonly Disk[] {
     const before = this.#world.checks.listBefore(server).filter(isLive);
-    return this.#disks().filter((disk) => !believed.includes(disk) && before.some(({ id }) => id === disk.id));
+    return this.#world.allDisks.filter((disk) => !believed.includes(disk) && before.some(({ id }) => id === disk.id));
   }
 
   #wasDamaged(): boolean {
-    return this.#disks().some((disk) => disk.wasDamaged);
-  }
-
-  #disks(): readonly Disk[] {
-    return [...this.#world.servers.map(({ disk }) => disk), ...this.#world.retired];
+    return this.#world.allDisks.some((disk) => disk.wasDamaged);
   }
 
   #noteFailed(disk: Disk, stamp: Stamp): void {

@@ -112,7 +112,7 @@ export class Tombstones {
     { tombstone, others }: { tombstone: FileRecord; others: ReadonlySet<MemberId> },
   ): void {
     const { history } = this.#world.checks;
-    const without = this.#disks().find((disk) =>
+    const without = this.#world.allDisks.find((disk) =>
       others.has(disk.id) && !disk.wasDamaged && !history.holds(disk, tombstone)
     );
     assertCheck(
@@ -139,9 +139,5 @@ export class Tombstones {
       "deleted",
       () => `${name} dropped tombstones up to ${upTo} when a write to "${older?.record.name}" ` + `was not answered`,
     );
-  }
-
-  #disks(): readonly Disk[] {
-    return [...this.#world.servers.map(({ disk }) => disk), ...this.#world.retired];
   }
 }
