@@ -4,9 +4,9 @@
  */
 
 import type { OwnStatus } from "../protocol/http_replies.ts";
-import { topOf } from "../protocol/records/name.ts";
+import { encodeReference, topOf } from "../protocol/records/name.ts";
 import { isIp } from "../status/members.ts";
-import { encodeName, lastPart } from "./files/names.ts";
+import { lastPart } from "./files/names.ts";
 import { linkQuery, senderQuery } from "./login/link.ts";
 
 /** The URL of the root folder at the server that the page came from, for example `http://127.0.1.1:8043/`. */
@@ -34,15 +34,15 @@ function withQuery(url: string, query: string): string {
  */
 export function publicUrl(name: string, status: OwnStatus = {}): string {
   const { sites = [], site: root = "" } = status;
-  if (isOutsideSite(name, status)) return home + encodeName(name);
+  if (isOutsideSite(name, status)) return home + encodeReference(name);
   const path = name.replace(/(^|\/)index\.html$/, "$1");
-  const pathIn = (folder: string) => encodeName(path.startsWith(folder) ? path.slice(folder.length) : path);
+  const pathIn = (folder: string) => encodeReference(path.startsWith(folder) ? path.slice(folder.length) : path);
   const domains = sites.filter(({ url }) => !isIp(new URL(url).hostname));
   const domain = domains.find(({ folder }) => name.startsWith(folder)) ?? domains.find(({ folder }) => folder === root);
   if (domain !== undefined) return domain.url + pathIn(domain.folder);
   const site = sites.find(({ folder }) => root === "" || folder === root);
   if (site === undefined || (status.page === undefined && !lacksFiles(status))) {
-    return home + encodeName(path);
+    return home + encodeReference(path);
   }
   const url = new URL(site.url);
   url.hostname = location.hostname;
@@ -66,13 +66,13 @@ export function lacksFiles({ web, page, sites: [site] = [] }: OwnStatus = {}): b
 
 /** The URL of a file at the server that the page came from. */
 export function fileUrl(name: string, query: string = ""): string {
-  return withQuery(withQuery(home + encodeName(name), query), senderQuery);
+  return withQuery(withQuery(home + encodeReference(name), query), senderQuery);
 }
 
 /** The URL that opens a file in a tab of its own, from where people pass it on. */
 export function tabUrl(name: string, { page }: OwnStatus = {}): string {
   // At its own origin the page sends files without their scripts, so it opens public ones on the site.
-  return page === undefined ? withQuery(home + encodeName(name), linkQuery) : fileUrl(name, "open");
+  return page === undefined ? withQuery(home + encodeReference(name), linkQuery) : fileUrl(name, "open");
 }
 
 /** Attributes of a link that saves a file instead of showing it. */

@@ -4,6 +4,7 @@
  */
 import type { Version } from "../protocol/http_replies.ts";
 import { firstList } from "./files/first_list.ts"; // first, as it sends a request
+import { folderAbove } from "../protocol/records/name.ts";
 import { countText } from "../runtime/counts.ts";
 import { home, lacksFiles, publicUrl, ringUrl } from "./addresses.ts";
 import { Actions, type OnProgress } from "./controls/actions.ts";
@@ -25,7 +26,7 @@ import { link } from "./login/link.ts";
 import { LoginMenu } from "./login/login_menu.ts";
 import { isIp, type Member, stateOf } from "../status/members.ts";
 import { askNewFolder, askNewName, askTarget } from "./files/name_questions.ts";
-import { describeNames, lastPart, overlap, parentOf } from "./files/names.ts";
+import { describeNames, lastPart, overlap } from "./files/names.ts";
 import { Panel } from "./controls/panel.ts";
 import { dropRepeatedPresses, hasText, isUndoKey, onPress } from "./controls/presses.ts";
 import type { Context } from "./files/renaming.ts";
@@ -407,7 +408,7 @@ function showFolder(): void {
   showRights(ring, files);
   if (!wasOwner) loadLinks();
   setText(find("folder-links", HTMLElement), links.describe(folder, { isOpenFolder: true }));
-  find("rename-folder", HTMLElement).hidden = folder === "" || !mayChange(ring.status, parentOf(folder));
+  find("rename-folder", HTMLElement).hidden = folder === "" || !mayChange(ring.status, folderAbove(folder));
 }
 
 function handleShare(): void {
@@ -534,7 +535,7 @@ async function rename(name: string): Promise<void> {
     const { command, to, note } = renamed;
     followRename({ from: name, to });
     const onUndo = () => followRename({ from: to, to: name });
-    const verb = parentOf(to) === parentOf(name) ? "Renamed" : "Moved";
+    const verb = folderAbove(to) === folderAbove(name) ? "Renamed" : "Moved";
     showDone({ text: `${verb} to ${to}${note && `. ${note}`}`, command, names: [name, to], onUndo });
   });
 }

@@ -3,8 +3,8 @@
  * server. So the browser's Back button works, and files and servers have links.
  */
 
-import { isWithin } from "../protocol/records/name.ts";
-import { encodeName } from "./files/names.ts";
+import { encodeReference, isWithin } from "../protocol/records/name.ts";
+import { ignoring } from "../runtime/errors.ts";
 
 type Part = "files" | "deploys" | "history" | "servers";
 
@@ -22,12 +22,12 @@ export function readRoute(hash: string = location.hash): { part: Part; rest: str
 
 /** @param name of a file or a folder; empty for all files */
 export function fileRoute(name: string): string {
-  return `#/files/${encodeName(name)}`;
+  return `#/files/${encodeReference(name)}`;
 }
 
 /** The current route with a file in the viewer; without one if `name` is empty. */
 export function photoRoute(name: string): string {
-  return fileRoute(readRoute().rest) + (name === "" ? "" : `?photo=${encodeName(name)}`);
+  return fileRoute(readRoute().rest) + (name === "" ? "" : `?photo=${encodeReference(name)}`);
 }
 
 /** Shows a file or a folder under its new name, unless the user has gone elsewhere. */
@@ -40,12 +40,7 @@ export function serverRoute(address: string): string {
   return `#/servers/${encodeURIComponent(address)}`;
 }
 
+/** Empty if the encoding in the address is invalid. */
 function decode(text: string): string {
-  try {
-    return decodeURIComponent(text);
-  } catch (error) {
-    // The encoding in the address is invalid.
-    if (error instanceof URIError) return "";
-    throw error;
-  }
+  return ignoring([URIError], () => decodeURIComponent(text)) ?? "";
 }

@@ -6,13 +6,14 @@ import { isMainPhoto } from "../../albums/arrangement.ts";
 import { isShot, isVideo, type Named, withoutEnding } from "../../albums/file_kind.ts";
 import { groupByShot, withFollowers } from "../../albums/shot_files.ts";
 import { collectFacts, type PhotoFacts } from "../../protocol/photo_facts.ts";
+import { folderAbove } from "../../protocol/records/name.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { mayWrite } from "../login/log_in.ts";
 import { parallelMax } from "../parallel.ts";
 import { readJson } from "../read_json.ts";
 import type { Entry } from "./folder.ts";
 import { readNames } from "./folder_names.ts";
-import { listNames, parentOf } from "./names.ts";
+import { listNames } from "./names.ts";
 
 /** The files of an action. */
 export interface Bundles {
@@ -92,7 +93,7 @@ async function readGroups(names: readonly string[]): Promise<Named[][] | { error
   if (names.length > 0 && !await mayWrite()) return { error: "you are not logged in" };
   const wanted = new Set(names);
   const groups: Named[][] = [];
-  for (const folder of new Set(names.map(parentOf))) {
+  for (const folder of new Set(names.map(folderAbove))) {
     const listed = await readNames(folder);
     if (listed === undefined) return notListed;
     groups.push(...groupByShot(listed).filter((group) => group.some(({ name }) => wanted.has(name))));

@@ -3,6 +3,7 @@
  * `list_gallery.ts` chooses its look, `list_rows.ts` renders it, and `list_keys.ts` and `list_focus.ts` move through
  * it.
  */
+import { folderAbove } from "../../protocol/records/name.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import type { Actions } from "../controls/actions.ts";
 import { announce } from "../controls/announcer.ts";
@@ -21,7 +22,6 @@ import { ListGallery } from "./list_gallery.ts";
 import { startKeys } from "./list_keys.ts";
 import { ListRows } from "./list_rows.ts";
 import { Locks } from "./locks.ts";
-import { parentOf } from "./names.ts";
 import type { FileChange } from "../servers/ring.ts";
 import { fileRoute } from "../route.ts";
 import type { Selection } from "./selection.ts";
@@ -192,7 +192,7 @@ export class FileList {
     this.#rows.open = isFolder ? "" : name;
     // The results of a search stay until the next search.
     if (!isFolder && this.#folder.search !== "") return this.#rows.render();
-    const folder = isFolder ? name : parentOf(name);
+    const folder = isFolder ? name : folderAbove(name);
     const { name: last } = this.#folder;
     if (folder !== last) {
       const [part] = last.slice(folder.length).split("/");

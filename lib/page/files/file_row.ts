@@ -1,12 +1,13 @@
 /** One entry of the list of files: a row of the table, or a tile. */
 import type { Lock } from "../../protocol/http_replies.ts";
+import { folderAbove } from "../../protocol/records/name.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import { downloadAttributes } from "../addresses.ts";
 import { element } from "../shared/element.ts";
 import { isFolder, isPicture, isVideo } from "../../albums/file_kind.ts";
 import type { Entry } from "./folder.ts";
 import { fileIcon, icon } from "../controls/icon.ts";
-import { lastPart, parentOf } from "./names.ts";
+import { lastPart } from "./names.ts";
 import { fileRoute } from "../route.ts";
 import { formatAge, formatExactly, stampMillis } from "../../status/units.ts";
 
@@ -43,7 +44,7 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
   const { name, size, modified, contentType = "" } = entry;
   const { at, isSearch, isTile, access, links, badge, heading, url, pick, thumbnail, lock } = options;
   const attributes = { "data-name": name };
-  const inFolder = parentOf(name);
+  const inFolder = folderAbove(name);
   const text = lastPart(name).replace(/\/$/, "");
   const shownSize = size === undefined ? "" : sizeText(size);
   const age = isTile ? "" : formatAge(modified);

@@ -2,8 +2,8 @@
  * Requests the first entries of the folder in the address of the page. `page.ts` imports this module first, so that the
  * server answers while the rest of the page starts.
  */
+import { folderAbove } from "../../protocol/records/name.ts";
 import { fetchFirstEntries } from "./folder.ts";
-import { parentOf } from "./names.ts";
 import { enterLink } from "../login/rights.ts";
 import { readRoute } from "../route.ts";
 
@@ -21,7 +21,7 @@ export const firstList: FirstList | undefined = requestFirstList();
 function requestFirstList(): { name: string; answer: Promise<Response> } | undefined {
   const { part, rest } = readRoute();
   if (part !== "files") return undefined;
-  const name = rest.endsWith("/") ? rest : parentOf(rest);
+  const name = rest.endsWith("/") ? rest : folderAbove(rest);
   const answer = fetchFirstEntries(name);
   // Avoids an unhandled rejection if the page shows another folder.
   answer.catch(() => {});

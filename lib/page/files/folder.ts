@@ -3,11 +3,10 @@
  * The page keeps only these files in memory, so a ring may have any number of files.
  */
 import type { FolderEntry, Replies } from "../../protocol/http_replies.ts";
-import { isHeadersFile } from "../../protocol/records/name.ts";
+import { encodeReference, isHeadersFile } from "../../protocol/records/name.ts";
 import { reasonIn } from "../command.ts";
 import { urlWith } from "../read_json.ts";
 import type { FirstList } from "./first_list.ts";
-import { encodeName } from "./names.ts";
 import type { FileChange } from "../servers/ring.ts";
 import { stampMillis } from "../../status/units.ts";
 
@@ -278,7 +277,7 @@ async function* readFolder(
     onEarlier: (name: string | undefined) => void;
   },
 ): AsyncGenerator<Entry | "pause"> {
-  const path = at === undefined ? "folder.json" : `at/${new Date(at).toISOString()}/${encodeName(folder)}`;
+  const path = at === undefined ? "folder.json" : `at/${new Date(at).toISOString()}/${encodeReference(folder)}`;
   const place = at === undefined ? { name: folder } : {};
   let after: string | undefined = "";
   while (after !== undefined) {

@@ -3,10 +3,11 @@
  * folder that the field names.
  */
 import { isFolder, isOfSystem, type Named } from "../../albums/file_kind.ts";
+import { folderAbove } from "../../protocol/records/name.ts";
 import { icon } from "../controls/icon.ts";
 import { element, find } from "../shared/element.ts";
 import { readNames } from "./folder_names.ts";
-import { lastPart, parentOf } from "./names.ts";
+import { lastPart } from "./names.ts";
 
 /** The most folders in the list. */
 const foldersMax = 2000;
@@ -33,7 +34,7 @@ export function showFolderPicker(
     const folder = folderOf(field.value.trim());
     if (folder === shown || signal.aborted) return;
     shown = folder;
-    const above = parentOf(folder);
+    const above = folderAbove(folder);
     const up = folder !== "" && isOffered(above)
       ? [buttonFor(above, { symbol: "back", label: `Up to ${lastPart(above).slice(0, -1) || "All files"}` })]
       : [];

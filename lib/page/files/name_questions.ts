@@ -2,7 +2,8 @@
  * The questions for new names of files and folders. They are in the page's first script, so that they open at once, and
  * no typed letter is lost. Each returns `undefined` if the user has cancelled.
  */
-import { commonFolder, describeNames, lastPart, overlap, parentOf, resolveName } from "./names.ts";
+import { folderAbove } from "../../protocol/records/name.ts";
+import { commonFolder, describeNames, lastPart, overlap, resolveName } from "./names.ts";
 import { ask, choose } from "../controls/question.ts";
 import type { OwnStatus } from "../../protocol/http_replies.ts";
 import { loadOnDemand } from "../load_on_demand.ts";
@@ -14,7 +15,7 @@ export async function askNewName(whole: string, status: OwnStatus | undefined): 
   const old = withoutSlashes(whole);
   const end = whole.slice(old.length);
   const dot = end === "" ? old.lastIndexOf(".") : -1;
-  const start = parentOf(old).length;
+  const start = folderAbove(old).length;
   const asked = ask({
     title: "Rename or move",
     text: `Type a name, or choose a folder. ${
@@ -25,7 +26,7 @@ export async function askNewName(whole: string, status: OwnStatus | undefined): 
     selected: [start, dot > start ? dot : old.length],
   });
   addPicker(asked, {
-    folderOf: (text) => parentOf(resolveName(text, whole)),
+    folderOf: (text) => folderAbove(resolveName(text, whole)),
     textFor: (folder, text) => (folder || "/") + withoutSlashes(lastPart(resolveName(text, whole))),
     isOffered: (folder) => folder !== whole && leadsToOwn(folder, status),
   });
@@ -54,7 +55,7 @@ export async function askTarget(
     text: "Choose a folder, or type a new one. An empty field means All files.",
     confirm: "Move",
     other: "Copy",
-    input: parentOf(first),
+    input: folderAbove(first),
   });
   addPicker(asked, {
     folderOf: (text) => text.replace(/^\/+|[^/]+$/g, ""),

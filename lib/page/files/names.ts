@@ -1,17 +1,13 @@
 /** Names of files and folders. The name of a folder ends with a slash. */
+import { folderAbove } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
 
 /** The most names in one sentence. */
 const listedMax = 5;
 
-/** The folder that a file or a folder is in: empty, or with a slash at its end. */
-export function parentOf(name: string): string {
-  return name.slice(0, name.lastIndexOf("/", name.length - 2) + 1);
-}
-
 /** The last part of a name: a file or a folder without the folder that it is in. */
 export function lastPart(name: string): string {
-  return name.slice(parentOf(name).length);
+  return name.slice(folderAbove(name).length);
 }
 
 /**
@@ -22,13 +18,13 @@ export function resolveName(typed: string, old: string): string {
   const end = old.endsWith("/") ? "/" : "";
   const path = end === "" && typed.endsWith("/") ? typed + lastPart(old) : typed.replace(/\/+$/, "");
   if (path === "") return old;
-  return (path.includes("/") ? path.replace(/^\/+/, "") : parentOf(old) + path) + end;
+  return (path.includes("/") ? path.replace(/^\/+/, "") : folderAbove(old) + path) + end;
 }
 
 /** The innermost folder that has all these files, and has or is each of these folders. */
 export function commonFolder(names: readonly string[]): string {
   let folder = names[0]?.replace(/[^/]+$/, "") ?? "";
-  while (folder !== "" && !names.every((name) => name.startsWith(folder))) folder = parentOf(folder);
+  while (folder !== "" && !names.every((name) => name.startsWith(folder))) folder = folderAbove(folder);
   return folder;
 }
 
@@ -59,9 +55,4 @@ export function countNames(names: readonly string[]): string {
   const { length: folders } = names.filter((name) => name.endsWith("/"));
   const files = countText(names.length - folders, "file");
   return folders === 0 ? files : `${folders === names.length ? "" : `${files} and `}${countText(folders, "folder")}`;
-}
-
-/** A name as the path of a URL. */
-export function encodeName(name: string): string {
-  return name.split("/").map(encodeURIComponent).join("/");
 }

@@ -1,10 +1,11 @@
 /** Asks what to do if a move or a copy finds its name taken, as an upload does. */
 import { withoutEnding } from "../../albums/file_kind.ts";
 import { followerName } from "../../albums/shot_files.ts";
+import { folderAbove } from "../../protocol/records/name.ts";
 import { choose } from "../controls/question.ts";
 import type { Move } from "./destination.ts";
 import { readNames } from "./folder_names.ts";
-import { lastPart, parentOf } from "./names.ts";
+import { lastPart } from "./names.ts";
 
 /** The moves of a photo and its other files, or of one file or folder, after the answer. */
 export interface Resolved {
@@ -20,7 +21,7 @@ export interface Resolved {
  * not list that folder. No folder is replaced, and none replaces a file: all that it has would be deleted.
  */
 export async function askAboutTaken(bundles: readonly (readonly Move[])[]): Promise<readonly Resolved[] | undefined> {
-  const listed = await readNames(parentOf(bundles[0]?.[0]?.to ?? ""));
+  const listed = await readNames(folderAbove(bundles[0]?.[0]?.to ?? ""));
   if (listed === undefined) return undefined;
   const names = new Set(listed.map(({ name }) => name));
   const isTaken = ({ to }: Move) => names.has(to) || names.has(to.endsWith("/") ? to.slice(0, -1) : `${to}/`);
@@ -55,5 +56,5 @@ function withNumber(moves: readonly Move[], number: number): readonly Move[] {
   const from = lastPart(moves[0]?.to ?? "");
   const stem = from.endsWith("/") ? from.slice(0, -1) : withoutEnding(from) || from;
   const change = { from, to: `${stem} (${number})${from.slice(stem.length)}` };
-  return moves.map((move) => ({ ...move, to: parentOf(move.to) + followerName(lastPart(move.to), change) }));
+  return moves.map((move) => ({ ...move, to: folderAbove(move.to) + followerName(lastPart(move.to), change) }));
 }

@@ -1,10 +1,10 @@
 /** The versions of a file: reads and lists them. */
 import type { Version } from "../../protocol/http_replies.ts";
+import { encodeReference } from "../../protocol/records/name.ts";
 import { sizeText } from "../../runtime/counts.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { authorOf } from "./authors.ts";
 import { element } from "../shared/element.ts";
-import { encodeName } from "../files/names.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 import { daysBetween, formatMoment } from "../../status/units.ts";
@@ -19,7 +19,7 @@ export async function readVersions(name: string): Promise<readonly Version[]> {
 
 /** The URL of an older version of a file. */
 export function versionUrl(current: string, { written, name = current }: Pick<Version, "written" | "name">): string {
-  return ringUrl(home, `at/${written}/${encodeName(name)}`);
+  return ringUrl(home, `at/${written}/${encodeReference(name)}`);
 }
 
 /** Formats the time of a version. Versions of today include the seconds, as several may be from the same minute. */

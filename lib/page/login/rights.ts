@@ -1,8 +1,8 @@
 /** Rights of this user: people with a link or a key see only the controls that they can use. */
 import type { OwnStatus } from "../../protocol/http_replies.ts";
+import { folderAbove } from "../../protocol/records/name.ts";
 import { home, publicUrl, ringUrl } from "../addresses.ts";
 import { find, setText } from "../shared/element.ts";
-import { parentOf } from "../files/names.ts";
 import { readJson } from "../read_json.ts";
 import { fileRoute, photoRoute, readRoute } from "../route.ts";
 import type { Ring } from "../servers/ring.ts";
@@ -17,7 +17,7 @@ export function enterLink(): void {
   const { ticket, place, name } = link;
   const go = (hash: string) => history.replaceState(null, "", `${ringUrl(home)}?ticket=${ticket}${hash}`);
   const { part, rest } = readRoute();
-  go(part === "files" && rest.startsWith(place) ? location.hash : fileRoute(name ? place : parentOf(place)));
+  go(part === "files" && rest.startsWith(place) ? location.hash : fileRoute(name ? place : folderAbove(place)));
   if (!name) go(photoRoute(place));
 }
 

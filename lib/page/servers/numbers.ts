@@ -30,7 +30,7 @@ export class NumbersPanel {
     // A lower counter means that the server was restarted.
     this.#sum.requests += Math.max(0, numbers.requests - previous.requests);
     this.#sum.puts += Math.max(0, numbers.puts - previous.puts);
-    this.#sum.latency = Math.max(this.#sum.latency, numbers.latencyMs?.p99 ?? 0);
+    this.#sum.latency = Math.max(this.#sum.latency, numbers.latencyMs.p99);
   }
 
   #tick(): void {

@@ -7,7 +7,6 @@ export interface Hop {
   direction: "sent" | "received";
   from: string;
   to: string;
-  errand?: string;
   item?: string;
   circle?: string;
   creator?: string;

@@ -1,9 +1,10 @@
 /** The list in "Deleted files": by folder and day, the newest first. */
+import { folderAbove } from "../../protocol/records/name.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { daysBetween } from "../../status/units.ts";
 import { fileIcon } from "../controls/icon.ts";
-import { lastPart, parentOf } from "../files/names.ts";
+import { lastPart } from "../files/names.ts";
 import { authorOf } from "../history/authors.ts";
 import { versionUrl } from "../history/versions.ts";
 import { Thumbnails } from "../photos/thumbnails.ts";
@@ -40,7 +41,7 @@ export class TrashList {
     const { folders, singles } = findDeletedFolders(files);
     const groups = [
       ...folders.map((folder) => ({ files: folder.files, render: () => this.#deletedFolder(folder) })),
-      ...[...groupBy(singles, ({ name }) => parentOf(name))].map(([name, files]) => ({
+      ...[...groupBy(singles, ({ name }) => folderAbove(name))].map(([name, files]) => ({
         files,
         render: () => this.#folder(name, files),
       })),

@@ -4,6 +4,7 @@
  * Small files are sent with one request, many of them together. All others, and the small ones whose request has
  * failed, are resumable uploads (`resumable_upload.ts`): these wait when the line breaks.
  */
+import { encodeReference } from "../../protocol/records/name.ts";
 import { fileUrl, home, ringUrl } from "../addresses.ts";
 import { beginCommand, type Done, reasonIn, send } from "../command.ts";
 import type { NamedFile } from "./dropped.ts";
@@ -11,7 +12,7 @@ import { find, setText } from "../shared/element.ts";
 import { link } from "../login/link.ts";
 import { mayWrite } from "../login/log_in.ts";
 import { isLive } from "../../status/members.ts";
-import { encodeName, lastPart } from "../files/names.ts";
+import { lastPart } from "../files/names.ts";
 import { parallelMax } from "../parallel.ts";
 import { choose, whenFree } from "../controls/question.ts";
 import { type Outcome, Route, uploadResumably } from "./resumable_upload.ts";
@@ -155,7 +156,7 @@ export class Uploads {
       const own = this.#receipts.get(name);
       if (own === undefined) continue;
       const { row, job, receipt } = own;
-      const answer = await send(ringUrl(home, `add/${encodeName(this.#currentName(job))}`), {
+      const answer = await send(ringUrl(home, `add/${encodeReference(this.#currentName(job))}`), {
         method: "DELETE",
         headers: { ...headers, "Ring-Receipt": receipt },
       });

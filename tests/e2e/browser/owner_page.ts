@@ -1,6 +1,7 @@
 /** The page of a ring's owner, with the steps that tests of readers repeat. */
 import type { Browser, Page } from "playwright-core";
-import { lastPart, parentOf } from "../../../lib/page/files/names.ts";
+import { lastPart } from "../../../lib/page/files/names.ts";
+import { folderAbove } from "../../../lib/protocol/records/name.ts";
 import { eventually } from "../../support/eventually.ts";
 import type { startAlbum } from "./album.ts";
 import { WatchedPage } from "./watched_page.ts";
@@ -13,7 +14,7 @@ export async function openAsOwner(browser: Browser, album: Awaited<ReturnType<ty
   /** Opens a folder or a file, and waits until the list is read. */
   async function go(name: string): Promise<void> {
     await page.evaluate(`location.hash = "#/files/${name}"`);
-    const folder = name.endsWith("/") ? name : parentOf(name);
+    const folder = name.endsWith("/") ? name : folderAbove(name);
     await watched.waitForText("#crumbs [aria-current]", lastPart(folder).slice(0, -1) || "All files");
     await page.waitForSelector("#files:not([aria-busy=true])");
   }
@@ -26,7 +27,7 @@ export async function openAsOwner(browser: Browser, album: Awaited<ReturnType<ty
 
   /** Moves or copies a file or a folder with the dialog. */
   async function transfer(name: string, { target, isCopy }: { target: string; isCopy?: boolean }): Promise<void> {
-    await go(parentOf(name));
+    await go(folderAbove(name));
     await page.getByLabel(`Select ${lastPart(name)}`, { exact: true }).check();
     await page.click("#selection-move");
     await answer(target, isCopy ? "other" : "confirm");
