@@ -8,7 +8,9 @@
  */
 import { Buffer } from "node:buffer";
 import { createHash, sign } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
 import metadata from "../../../deno.json" with { type: "json" };
+import { ignoring } from "../../runtime/errors.ts";
 import { refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import type { DerivedKey } from "../certificate.ts";
 import { fetchFailureText } from "./fetch_failure.ts";
@@ -180,18 +182,9 @@ async function withRetries(
 }
 
 /** Waits. Throws an {@linkcode AcmeError} if the signal aborts. */
-export function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const end = () => {
-      clearTimeout(timer);
-      reject(new AcmeError("The certificate authority did not answer in time"));
-    };
-    const timer = setTimeout(() => {
-      signal.removeEventListener("abort", end);
-      resolve();
-    }, milliseconds);
-    if (signal.aborted) end();
-    signal.addEventListener("abort", end, { once: true });
+export async function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
+  await delay(milliseconds, undefined, { signal }).catch(() => {
+    throw new AcmeError("The certificate authority did not answer in time");
   });
 }
 
@@ -291,13 +284,8 @@ export interface AcmeProblem {
 export const errorPrefix = "urn:ietf:params:acme:error:";
 
 function parseProblem(text: string): AcmeProblem | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    return typeof value === "object" && value !== null ? value : undefined;
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
+  const value: unknown = ignoring([SyntaxError], () => JSON.parse(text));
+  return typeof value === "object" && value !== null ? value : undefined;
 }
 
 /** The reasons in an error: its own, and those for single host names. */

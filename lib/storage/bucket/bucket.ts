@@ -12,6 +12,7 @@ import { mountPartBytes, partBytesOf } from "../../protocol/internal_files/mount
 import { storedFieldNames } from "../../protocol/records/facts.ts";
 import { encodeText } from "../../protocol/s3/aws_signature.ts";
 import { childElements } from "../../protocol/xml.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { BucketError, changedMeanwhile } from "./bucket_error.ts";
 import type {
   BucketAddress,
@@ -402,12 +403,7 @@ export class Bucket {
  * Decodes a key in a list. One that is no UTF-8 stays as it is: no request can name it, but the others can be listed.
  */
 function decodeKey(text: string): string {
-  try {
-    return decodeURIComponent(text.replaceAll("+", " "));
-  } catch (error) {
-    if (error instanceof URIError) return text;
-    throw error;
-  }
+  return ignoring([URIError], () => decodeURIComponent(text.replaceAll("+", " "))) ?? text;
 }
 
 /** The header fields that store the fields of an object. */

@@ -11,6 +11,7 @@
  *
  * Source: SQLite, "Database File Format".
  */
+import { ignoring } from "../../runtime/errors.ts";
 import { ifFound } from "../system/data_directory.ts";
 import { isUnreadable } from "../system/disk_error.ts";
 import { pageBytes } from "../database/schema.ts";
@@ -132,7 +133,8 @@ export class DatabasePages implements Disposable {
     const found: TreePage = { rows: [], children: isInterior ? [view.getUint32(start + 8)] : [] };
     const pointers = start + (isInterior ? 12 : 8);
     for (let cell = 0; cell < view.getUint16(start + 3); cell++) {
-      ignoreRangeErrors(() => {
+      // A damaged cell may point outside its page.
+      ignoring([RangeError], () => {
         let at = view.getUint16(pointers + 2 * cell);
         if (isInterior) {
           found.children.push(view.getUint32(at));
@@ -299,15 +301,6 @@ function readVarint(bytes: Uint8Array, at: number): [value: number, next: number
     if (byte < 128) return [value, at + i + 1];
   }
   return [value, at + 9];
-}
-
-/** Runs `body`, and ignores a damaged cell that points outside its page. */
-function ignoreRangeErrors(body: () => void): void {
-  try {
-    body();
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-  }
 }
 
 /** Reads the bytes at an offset. Bytes after the end of the file, or that the disk cannot read, are 0. */

@@ -9,6 +9,7 @@
  */
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { convertTables, oldFormats } from "../../conversions/store_formats.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { openSqlite } from "../../runtime/system/sqlite.ts";
 import { listOf, objectOf, readCount, readId, readStamp } from "../../protocol/field.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
@@ -300,12 +301,7 @@ const readCompleteness = objectOf({}, {
 
 /** Decodes the row of the table `completeness`. A damaged one has no facts. */
 export function decodeCompleteness(text: string): NonNullable<SavedRing["completeness"]> {
-  try {
-    return readCompleteness(JSON.parse(text), "completeness");
-  } catch (error) {
-    if (error instanceof SyntaxError || error instanceof ProtocolError) return {};
-    throw error;
-  }
+  return ignoring([SyntaxError, ProtocolError], () => readCompleteness(JSON.parse(text), "completeness")) ?? {};
 }
 
 /** The state of a server and its list of members. Every write needs a transaction of the caller. */

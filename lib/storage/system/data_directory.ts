@@ -1,6 +1,7 @@
 /** The data directory of a server: creates it durably, and locks it for one process. */
 import { dirname } from "node:path";
 import type { MemberId } from "../../ring/membership/member.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { type System, system } from "../../runtime/system/system.ts";
 import { ifSpace } from "./disk_error.ts";
 import { StoreInUseError, StoreOpenError } from "../store.ts";
@@ -36,12 +37,7 @@ export function makeDirectory(path: string): void {
 
 /** Returns the result of `body`, or `undefined` if a file does not exist. */
 export function ifFound<Result>(body: () => Result): Result | undefined {
-  try {
-    return body();
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return undefined;
-    throw error;
-  }
+  return ignoring([Deno.errors.NotFound], body);
 }
 
 /** The names in a directory; none if it does not exist. */

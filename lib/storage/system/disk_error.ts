@@ -10,6 +10,7 @@
  * reserve (`disk_space.ts`), which fails if the disk is broken.
  */
 import { constants } from "node:os";
+import { ignoring } from "../../runtime/errors.ts";
 import { timeAction } from "./action_times.ts";
 import { FileTooLargeError, StoreDamagedError, StoreFailedError, StoreFullError, StoreOpenError } from "../store.ts";
 
@@ -87,12 +88,7 @@ export function attempt<Result>(action: string, body: () => Result): Result {
 
 /** Returns the result of `body`, or `undefined` if the disk is full. */
 export function ifSpace<Result>(action: string, body: () => Result): Result | undefined {
-  try {
-    return attempt(action, body);
-  } catch (error) {
-    if (error instanceof StoreFullError) return undefined;
-    throw error;
-  }
+  return ignoring([StoreFullError], () => attempt(action, body));
 }
 
 /** Whether the disk could not read a file: `EIO`. */

@@ -2,6 +2,7 @@
  * A film: a run that breaks a rule, as the lab shows it. A link contains the whole film after `#run=`, as compressed
  * JSON in base64url. So it opens without the student's program. This module also runs in browsers.
  */
+import { ignoring } from "../../runtime/errors.ts";
 import { quote } from "./checks.ts";
 import type { Failure } from "./grade.ts";
 import { packText, unpackText } from "./link_text.ts";
@@ -109,19 +110,9 @@ export async function decodeFilm(fragment: string): Promise<Film> {
     throw new FilmError("This link was made by another version of ring grade than this lab.");
   }
   const json = await unpackText(fragment.slice((filmPrefix + version).length), bytesMax);
-  const film = typeof json === "string" ? undefined : parseJson(json.text);
+  const film: unknown = typeof json === "string" ? undefined : ignoring([SyntaxError], () => JSON.parse(json.text));
   if (isFilm(film)) return film;
   throw new FilmError("This link is damaged. Perhaps only a part of it was copied.");
-}
-
-/** Returns `undefined` for a text that is not JSON. */
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
-  }
 }
 
 function isFilm(value: unknown): value is Film {

@@ -2,6 +2,7 @@
  * An experiment: a ring, the actions on it with their times, and the moment to look at. A link contains all of it, and
  * replaying it always gives the same result.
  */
+import { ignoring } from "../../runtime/errors.ts";
 import { type Action, actionTypes, itemLengthMax, serversMax } from "./action.ts";
 import { type SeedKind, seedKinds } from "../../simulator/seed_kinds.ts";
 import { findBug, huntedBugs } from "./bugs.ts";
@@ -142,18 +143,9 @@ export function readNumber(name: string, text: string, { least, most }: { least:
 function readAction(word: string): TimedAction {
   const [at = "", name = "", server = "", ...rest] = word.split(".");
   const type = actionTypes.find((each) => each === name);
-  const object = decode(rest.join("."));
+  const object = ignoring([URIError], () => decodeURIComponent(rest.join(".")));
   const isValid = type !== undefined && /^[A-G]{0,7}$/.test(server) &&
     object !== undefined && object.length <= itemLengthMax;
   if (!isValid) throw new LinkError(`"${word}" is not an action of the lab`);
   return { at: readNumber("do", at, { least: 0, most: timeMsMax }), action: { type, server, object } };
-}
-
-function decode(text: string): string | undefined {
-  try {
-    return decodeURIComponent(text);
-  } catch (error) {
-    if (error instanceof URIError) return undefined;
-    throw error;
-  }
 }

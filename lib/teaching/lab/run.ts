@@ -6,6 +6,7 @@ import { isLive, type Member } from "../../ring/membership/member.ts";
 import type { MemberMessage } from "../../ring/message.ts";
 import { Node, type NodeOptions } from "../../ring/node.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { epochMs, type Server } from "../../simulator/server.ts";
 import type { Core } from "../../simulator/process.ts";
 import { SimulationFailure } from "../../simulator/failure.ts";
@@ -238,12 +239,7 @@ export class Run {
   /** The list of a server, beginning with itself; empty if it has none, or if its core has failed. */
   listOf({ isUp, process }: Server): readonly Member[] {
     if (!isUp || process === undefined) return [];
-    try {
-      return process.members;
-    } catch (error) {
-      if (error instanceof SimulationFailure) return [];
-      throw error;
-    }
+    return ignoring([SimulationFailure], () => process.members) ?? [];
   }
 
   /** The next server on the circle; `undefined` if a server is alone or does not run. */
