@@ -1,5 +1,5 @@
 /** The HTML pages of the login (`login.ts`). They work without scripts. */
-import { type Content, escapeHtml, textReply } from "../http/reply.ts";
+import { type Content, escapeHtml, htmlStart, textReply } from "../http/reply.ts";
 
 const contentSecurityPolicy = [
   "default-src 'none'",
@@ -119,11 +119,7 @@ function page(
   content: string,
   { folder = "", head = `<title>${title}</title>`, isSecret = false } = {},
 ): Content {
-  const html = `<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta name="color-scheme" content="light dark">
+  const html = `${htmlStart}
 ${head}
 <link rel="icon" href="data:,">
 <link rel="stylesheet" href="${folder}page.css">
