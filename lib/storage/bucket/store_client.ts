@@ -10,6 +10,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { quoteText } from "../../protocol/records/name.ts";
 import { emptyBodySha256, encodeText, signatureDate, signContent } from "../../protocol/s3/aws_signature.ts";
 import { childElements, readXml, textIn, type XmlElement, XmlError } from "../../protocol/xml.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { BucketError, errorOfAnswer } from "./bucket_error.ts";
 import type { BucketAddress, Credentials, Patience } from "./bucket_types.ts";
 import { patienceDefault, type StoreAnswer, StoreConnection, StoreTimeoutError } from "./store_connection.ts";
@@ -278,10 +279,5 @@ async function readText({ body }: StoreAnswer): Promise<string> {
 /** `undefined` if a text is no XML: answers to HEAD are empty, and proxies send pages. */
 function parse(text: string): XmlElement | undefined {
   if (text === "") return undefined;
-  try {
-    return readXml(text.trimStart());
-  } catch (error) {
-    if (error instanceof XmlError) return undefined;
-    throw error;
-  }
+  return ignoring([XmlError], () => readXml(text.trimStart()));
 }
