@@ -131,19 +131,8 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   const statusAnswers = new StatusAnswers(backend, { ...facts, hasSecret, folders, privacyKeeper, siteChanges });
   const addresses = { web: urls?.ring ?? "", files: urls?.files ?? "", page };
   const server = new OwnState(backend, { ...addresses, isForVisitors, driver, activity, domains, links });
-  const onlyCopies = new OnlyCopies({ backend, members: driver.members, dialler, activity });
   const { defaultSite } = privacyKeeper;
-  backend.connect({
-    ...rules,
-    server,
-    past,
-    privacy,
-    defaultSite,
-    siteChanges,
-    computerKeeper,
-    statusAnswers,
-    onlyCopies,
-  });
+  backend.connect({ ...rules, server, past, privacy, defaultSite, siteChanges, computerKeeper, statusAnswers });
 
   // The parts that only call the backend.
   const { known, members } = driver;
@@ -154,6 +143,7 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   });
   const history = { address, driver, store, missedVersions, lost, folders, permissions, siteChanges };
   const computerJobs = computerKeeper ? [computerKeeper, computerKeeper.disclosures, computerKeeper.secretUses] : [];
+  const onlyCopies = new OnlyCopies({ backend, members: driver.members, dialler, activity });
   const dismissal = new Dismissal({ backend, driver, feed });
   return {
     backend,
@@ -165,6 +155,7 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
     relayedFeed: new RelayedFeed({ driver, activity, connections }),
     listAnswers: new ListAnswers(backend, { driver, folders, readers: permissions.readers }),
     historyAnswers: new HistoryAnswers(backend, history),
+    findLoss: async () => await onlyCopies.findLoss() ?? await missedVersions.findLoss(),
     mountWatch: folders.watch,
     backendJobs: [dismissal, privacyKeeper, domains, links, mirrors, folders.watch, ...computerJobs],
   };
