@@ -16,6 +16,7 @@ import { factOf } from "../../protocol/records/facts.ts";
 import { movedFrom, movedTo } from "../../protocol/records/move.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
+import { compareText } from "../../ring/membership/member.ts";
 import { type Stamp, stampLast, stampMillis } from "../../ring/stamp.ts";
 import type { Store } from "../../storage/store.ts";
 import { nameForms, searchedForms } from "../file_request.ts";
@@ -76,10 +77,10 @@ export function findEnd(store: Store, known: KnownPlace): { readonly end: Stamp 
   const marker = known.place.endsWith("/") ? store.look(markerNameOf(known.place)) : undefined;
   if (marker?.deleted && marker.stamp > known.since) deletions.push(marker);
   const hasFiles = lives.some(({ until }) => until === stampLast);
-  lives.sort((a, b) => compare(a.from, b.from));
+  lives.sort((a, b) => compareText(a.from, b.from));
   /** The place has had files up to this stamp, as far as the lives before `next` show. */
   let [filledUntil, next] = ["", 0];
-  const end = deletions.sort((a, b) => compare(a.stamp, b.stamp)).find((deletion) => {
+  const end = deletions.sort((a, b) => compareText(a.stamp, b.stamp)).find((deletion) => {
     for (let life; (life = lives[next]) !== undefined && life.from <= deletion.stamp; next++) {
       if (life.until > filledUntil) filledUntil = life.until;
     }
@@ -122,8 +123,4 @@ function* recordsAt(store: Store, place: string): Generator<readonly FileRecord[
       after = next;
     }
   }
-}
-
-function compare(a: Stamp, b: Stamp): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -3,7 +3,7 @@
  * A server at its limit drops some again and again, so the lines are summed up.
  */
 import type { DroppedEarly } from "../../protocol/requests.ts";
-import { sizeText } from "../../runtime/counts.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
 import { logger } from "../../runtime/log.ts";
 import type { Store } from "../../storage/store.ts";
 import type { Job } from "../jobs.ts";
@@ -41,12 +41,8 @@ export class DroppedLog implements Job {
     if (versions === 0) return;
     this.#logged = count;
     log.warn(
-      `Evicted ${versionsText(versions)} of files early (${sizeText(bytes)}) to free disk space. To keep them, ` +
-        "give this server a larger disk or a higher --max-bytes",
+      `Evicted ${countText(versions, "older version")} of files early (${sizeText(bytes)}) to free disk space. ` +
+        "To keep them, give this server a larger disk or a higher --max-bytes",
     );
   }
-}
-
-function versionsText(count: number): string {
-  return count === 1 ? "1 older version" : `${count.toLocaleString("en")} older versions`;
 }
