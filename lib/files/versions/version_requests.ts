@@ -4,6 +4,7 @@ import { isLongerThan } from "../../protocol/records/name.ts";
 import type { FileAnswer, HistoryRequest } from "../../protocol/requests.ts";
 import { describeFile, type FileRecord, nameBytesMax, purgedFolder } from "../../ring/file_record.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
+import { takeSmall } from "../../storage/body.ts";
 import type { Answered } from "../../storage/store.ts";
 import type { Files, Refusal } from "../backend.ts";
 import { nameForms, receiveFile, sourceOf } from "../file_request.ts";
@@ -52,8 +53,7 @@ export async function restoreVersion(
   const type = "RESTORE";
   const { answer: version, body } = openVersion(backend, { item, stamp });
   // Sends only a small body: a large one is on every server that has the version, and the others fetch it.
-  const bytes = body?.bytes;
-  body?.close();
+  const bytes = takeSmall(body);
   const { sha256, size = 0, contentType = "", modified } = version;
   if (sha256 === undefined) return { ...version, type };
   const refusal = refuseOverDue(backend, item) ?? backend.putRefusal(item, size, { isStored: true });

@@ -14,7 +14,7 @@ import {
   unpackBodies,
 } from "../../ring/file_record.ts";
 import type { Compare, Page } from "../../ring/message.ts";
-import { sha256Of } from "../../storage/body.ts";
+import { sha256Of, takeSmall } from "../../storage/body.ts";
 import type { Store } from "../../storage/store.ts";
 import { bucketOf } from "../../storage/store_rules.ts";
 
@@ -72,10 +72,7 @@ export class PageBodies {
   }
 
   #bodyOf(record: FileRecord): Uint8Array | undefined {
-    if (!isSmallFile(record)) return undefined;
-    const reader = this.#store.openBody(record.sha256);
-    reader?.close();
-    return reader?.bytes;
+    return isSmallFile(record) ? takeSmall(this.#store.openBody(record.sha256)) : undefined;
   }
 }
 
