@@ -62,18 +62,6 @@ export const situations = [
   "a lone server is asked for a private file that it lacks",
 ] as const;
 
-/** The situations that are reached only if clients use conditional writes, or the ring has a site. */
-export const contestSituations: ReadonlySet<string> = new Set([
-  "a conditional write is done",
-  "a conditional write is refused",
-  "a version is added before another one",
-  "a lock is taken",
-  "a change of several files is done",
-  "a change of several files is refused",
-  "a server hears of a first file that it has not stored",
-  "a lone server is asked for a private file that it lacks",
-]);
-
 /** One of {@linkcode situations}. */
 export type Situation = typeof situations[number];
 

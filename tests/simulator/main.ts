@@ -33,7 +33,7 @@ import { optionsOf, type SeedKind, seedKinds } from "../../lib/simulator/seed_ki
 import { newSeeds, recordedSeeds } from "./seeds.ts";
 import { writeLink } from "../../lib/teaching/lab/experiment.ts";
 import { simulate } from "../../lib/simulator/simulation.ts";
-import { contestSituations, type Counts, Statistics } from "../../lib/simulator/statistics.ts";
+import { type Counts, Statistics } from "../../lib/simulator/statistics.ts";
 
 const seedsDefault = 200;
 /** How many seeds are in a batch; the first one is run twice. */

@@ -18,7 +18,7 @@ import { logger } from "../../runtime/log.ts";
 import { hashOf } from "../../status/found_problem.ts";
 import { idOfClosedPort } from "../../status/site_problems.ts";
 import type { Job } from "../jobs.ts";
-import type { Dialler } from "../peers/dialler.ts";
+import { askMember, type Dialler } from "../peers/dialler.ts";
 import type { HealthNotes, NotedSite } from "./health_notes.ts";
 
 /** The time between two looks, the longest look, and how long a port may be closed, in milliseconds. */
@@ -153,10 +153,9 @@ export class SiteLooks implements Job {
 
   /** Asks a member where its site is; `undefined` if it does not answer. */
   async #askForSite({ id, address }: Member, signal: AbortSignal): Promise<NotedSite | undefined> {
-    const answer = await this.#options.dialler
-      .ask(address, { type: "STATUS", with: "condition" }, { stallMs: answerMsMax, signal })
-      .catch((error) => log.debug(() => `Cannot ask ${address} for its site port: ${String(error)}`));
-    if (answer?.type !== "STATUS" || answer.id !== id) return undefined;
+    const asking = { with: "condition", stallMs: answerMsMax, signal } as const;
+    const answer = await askMember(this.#options.dialler, { id, address }, asking);
+    if (answer === undefined) return undefined;
     const { site } = answer.condition ?? {};
     const url = URL.parse(site?.web ?? "");
     return {

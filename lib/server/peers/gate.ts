@@ -26,11 +26,8 @@ import { ignoring } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
 import type { Job, Jobs } from "../jobs.ts";
 import { ServerError } from "../options.ts";
-import type { Dialler } from "./dialler.ts";
+import { askMember, type Dialler, statusMsMax } from "./dialler.ts";
 import type { MemberList } from "./member_list.ts";
-
-/** How long to wait for an answer, in milliseconds. */
-const answerMsMax = 3000;
 
 /** After so many milliseconds an upgrade is settled, even if some members have not answered. */
 const settlingMs = 60_000;
@@ -147,12 +144,10 @@ export class Gate implements Job {
     const { self, driver, dialler } = this.#options;
     const isKnown = from === self || from === this.#silentNewcomer || driver.members.all.some(({ id }) => id === from);
     if (passes !== undefined || isKnown) return undefined;
-    const status = await dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax }).catch((error) => {
-      // The core reports a newcomer that cannot be reached.
-      log.debug(() => `Cannot ask ${address} for its release: ${String(error)}`);
-      this.#silentNewcomer = from;
-    });
-    if (status?.type !== "STATUS" || !isTooOld(status)) return undefined;
+    const status = await askMember(dialler, { id: from, address });
+    // The core reports a newcomer that cannot be reached.
+    if (status === undefined) this.#silentNewcomer = from;
+    if (status === undefined || !isTooOld(status)) return undefined;
     const error = upgradeRequest(status, metadata.version);
     return { type: "REFUSE", from: self, to: from, intended: "", status: 403, error };
   }
@@ -196,7 +191,7 @@ export class Gate implements Job {
   /** Asks a member for its release. If it is too old, also asks for its uptime, and returns it. */
   async #ask(member: Member, signal: AbortSignal): Promise<OldServer | undefined> {
     const { id, address, incarnation } = member;
-    const status = await this.#options.dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax, signal });
+    const status = await this.#options.dialler.ask(address, { type: "STATUS" }, { stallMs: statusMsMax, signal });
     if (status?.type !== "STATUS" || status.id !== id) throw new Error("another server has answered, or none");
     const rank = siteRankOf(status);
     if (isTooOld(status)) {
@@ -242,7 +237,7 @@ export class Gate implements Job {
     const error = upgradeRequest(status, metadata.version);
     let connection: FrameConnection | undefined;
     try {
-      connection = await this.#options.dialler.dial(address, { stallMs: answerMsMax, signal });
+      connection = await this.#options.dialler.dial(address, { stallMs: statusMsMax, signal });
       connection.expectAnswer();
       await connection.send(
         encodeFrame({ type: "REFUSE", from: id, to: id, intended: id, status: 409, uptime, error }),

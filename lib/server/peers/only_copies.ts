@@ -7,12 +7,10 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { ErrorAnswer, StatusAnswer } from "../../protocol/requests.ts";
-import type { Member } from "../../ring/membership/member.ts";
 import { countText } from "../../runtime/counts.ts";
-import { logger } from "../../runtime/log.ts";
 import { nameOf } from "../../status/problem_words.ts";
 import type { Activity } from "../../status/traffic/activity.ts";
-import type { Dialler } from "./dialler.ts";
+import { askMember, type Dialler } from "./dialler.ts";
 import type { MemberList } from "./member_list.ts";
 
 /**
@@ -27,11 +25,6 @@ const lookMs = 250;
 
 /** The pause before the answer to a further request, in milliseconds. After three times as long, a new wait begins. */
 const repeatMs = 1000;
-
-/** How long another server may take for its status, in milliseconds. */
-const answerMsMax = 3000;
-
-const log = logger("fetch");
 
 /** Dependencies of {@linkcode OnlyCopies}. */
 export interface OnlyCopiesOptions {
@@ -93,7 +86,7 @@ export class OnlyCopies {
   async #findGap(): Promise<Gap | undefined> {
     const { others } = this.#options.members;
     if (others.length === 0 || others.some(({ status }) => status === "alive")) return undefined;
-    const statuses = await Promise.all(others.map((member) => this.#ask(member)));
+    const statuses = await Promise.all(others.map((member) => askMember(this.#options.dialler, member)));
     const own = this.#options.backend.status();
     const counts = statuses.map((status) => countLacking(status, own));
     const files = Math.min(...counts);
@@ -103,22 +96,15 @@ export class OnlyCopies {
     const isFull = statuses.every((status) => status?.readOnly);
     this.#needsReserve ||= isFull;
     if (this.#needsReserve) {
-      await this.#ask(best, { leavesBytes: Math.max(0, own.bytes - (statuses[index]?.bytes ?? 0)) });
+      await askMember(this.#options.dialler, best, {
+        leavesBytes: Math.max(0, own.bytes - (statuses[index]?.bytes ?? 0)),
+      });
     }
     // A full server fetches files for its visitors, too.
     const mark = `${statuses.map((status) => status?.files)} ${
       isFull ? "" : `${files} ${this.#options.activity.sentChunks}`
     }`;
     return { server: nameOf(best), files, isFull, mark };
-  }
-
-  async #ask(
-    { id, address }: Member,
-    fields: { readonly leavesBytes?: number } = {},
-  ): Promise<StatusAnswer | undefined> {
-    const answer = await this.#options.dialler.ask(address, { type: "STATUS", ...fields }, { stallMs: answerMsMax })
-      .catch((error) => log.debug(() => `Cannot ask ${address} for its status: ${String(error)}`));
-    return answer?.type === "STATUS" && answer.id === id ? answer : undefined;
   }
 }
 

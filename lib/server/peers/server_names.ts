@@ -1,12 +1,12 @@
 /**
- * Server names: finds out the names (`--name`), the versions and the web UI's addresses of the other servers.
+ * Server names: finds out the names (`--name`), the versions, `--private` and the web UI's addresses of the others.
  *
- * The ring itself does not need names, so its messages and files have none. A server that has a name asks each member
+ * The ring itself does not need names, so its messages and files have none. A server asks each member
  * for its STATUS, once in each incarnation of that member. The answer has the member's name, and the names that it has
  * learned: so a server that starts learns the names of servers that are down.
  *
- * A server whose web UI has an origin of its own asks, too: a member's record has only the address of its site, which
- * refuses uploads. A member learns that the ring separates the two while it catches up, so it is asked again afterwards.
+ * A member's record has only the address of its site, which refuses uploads if the web UI has an origin of its
+ * own. A member learns that the ring separates the two while it catches up, so it is asked again afterwards.
  *
  * The names are saved in `server-names.json` in the data folder: in a ring of two, no other server knows that of a dead one.
  */
@@ -15,16 +15,13 @@ import { optional } from "../../protocol/field.ts";
 import type { ListedMember } from "../../protocol/requests.ts";
 import { parseFields } from "../../protocol/wire/frame.ts";
 import { isServerName } from "../../protocol/wire/server_name.ts";
-import { isHidden, localAddressOf } from "../../ring/address.ts";
+import { localAddressOf } from "../../ring/address.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import { logger } from "../../runtime/log.ts";
 import { ifFound, replaceFile } from "../../storage/system/data_directory.ts";
 import type { Job, Jobs } from "../jobs.ts";
-import type { Dialler } from "./dialler.ts";
+import { type Dialler, statusMsMax } from "./dialler.ts";
 import type { MemberList } from "./member_list.ts";
-
-/** How long to wait for an answer, in milliseconds. */
-const answerMsMax = 3000;
 
 const log = logger("server");
 
@@ -51,6 +48,7 @@ interface Known {
   readonly state?: string;
   readonly version?: string;
   readonly page?: string | undefined;
+  readonly hasPrivateFlag?: boolean;
 }
 
 /** The names of the servers of one ring, as one server knows them. */
@@ -92,6 +90,11 @@ export class ServerNames implements Job {
     return page === undefined || !this.#options.hasPage() ? member : { ...member, page };
   }
 
+  /** Whether another server was started with `--private`, as far as that is known. */
+  hasPrivateFlag(id: MemberId): boolean {
+    return this.#known.get(id)?.hasPrivateFlag ?? false;
+  }
+
   /** Asks the live members whose names may have changed. */
   handleCircle(): void {
     this.#hasChanged = this.#options.name !== undefined;
@@ -120,9 +123,7 @@ export class ServerNames implements Job {
   }
 
   #needsAnswer(member: Member): boolean {
-    const { self, name, hasPage } = this.#options;
-    const isWanted = name !== undefined || (hasPage() && member.web !== undefined && !isHidden(member.address));
-    return isWanted && member.id !== self && isLive(member) &&
+    return member.id !== this.#options.self && isLive(member) &&
       this.#known.get(member.id)?.state !== this.#stateOf(member);
   }
 
@@ -145,11 +146,12 @@ export class ServerNames implements Job {
 
   async #ask(member: Member): Promise<void> {
     const [{ id, address }, state] = [member, this.#stateOf(member)];
-    const answer = await this.#options.dialler.ask(address, { type: "STATUS" }, { stallMs: answerMsMax });
+    const answer = await this.#options.dialler.ask(address, { type: "STATUS" }, { stallMs: statusMsMax });
     if (answer?.type !== "STATUS") throw new Error("It has sent no status");
-    const { version, page } = answer;
+    const { version, page, withPrivateFlag = [] } = answer;
+    const hasPrivateFlag = withPrivateFlag.includes(answer.address);
     for (const { id: other, name } of answer.members) {
-      if (other === id && answer.id === id) this.#known.set(id, { name, state, version, page });
+      if (other === id && answer.id === id) this.#known.set(id, { name, state, version, page, hasPrivateFlag });
       else if (name !== undefined && !this.#known.has(other)) this.#known.set(other, { name });
     }
   }

@@ -99,7 +99,7 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   );
   const privacy = new RingPrivacy(backend, (query) => driver.read((store) => store.scan(query)));
   const flags = { hasPrivateFlag: isPrivate, siteFlag: site, defaultSite: options.defaultSite, domains: ownDomains };
-  const keeping = { address, privacy, jobs, driver, dialler, store, secrets, notes, onFatal };
+  const keeping = { address, privacy, jobs, driver, names, store, secrets, notes, onFatal };
   const privacyKeeper = new PrivacyKeeper(backend, { ...keeping, ...flags });
   const hasSecret = secrets !== undefined;
   const permissions = new KeptPermissions(backend, { hasSecret });

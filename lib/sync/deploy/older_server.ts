@@ -14,9 +14,7 @@ interface Planned {
 }
 
 /** Throws a {@linkcode LocalError} if a change would open files at a server that does not check for consent. */
-export async function assertKeepsPasswords(
-  { files, status, judge }: Planned,
-): Promise<void> {
+export async function assertKeepsPasswords({ files, status, judge }: Planned): Promise<void> {
   const need = findUpgradeNeed([status]);
   if (status.site !== undefined || need === undefined || !files.some(({ name }) => isHeadersFile(name))) return;
   const { opened } = await judge();

@@ -1,5 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
+import { MemberList } from "../../../lib/server/peers/member_list.ts";
 import { LostBodies } from "../../../lib/server/repair/lost_bodies.ts";
 import { Scrub } from "../../../lib/server/repair/scrub.ts";
 import { type ScanOptions, type ScrubResult, StoreFailedError, StoreFullError } from "../../../lib/storage/store.ts";
@@ -110,7 +111,7 @@ class Fixture implements AsyncDisposable {
       handleError: (_: string, error: unknown) => this.failures.push(error),
       freshness: { isCurrent: true, isCurrentOrFull: true },
       writes: { finishSteps: () => Promise.resolve() },
-      members: [],
+      members: new MemberList(),
     };
     const lost = new LostBodies({ store, driver, fetcher });
     this.scrub = new Scrub({ store, driver, lost, intervalMs });
@@ -158,7 +159,7 @@ testInDirectory("verify() counts every file once, and no versions", async (direc
       handleError: () => {},
       freshness: { isCurrent: true, isCurrentOrFull: true },
       writes: { finishSteps: () => Promise.resolve() },
-      members: [],
+      members: new MemberList(),
     };
     const lost = new LostBodies({ store, driver, fetcher });
     const scrub = new Scrub({ store, driver, lost, intervalMs: never });
@@ -178,7 +179,7 @@ testInDirectory("a file that is deleted or replaced during its repair is not los
       repair,
       handleError: () => {},
       freshness: { isCurrent: true, isCurrentOrFull: true },
-      members: [],
+      members: new MemberList(),
     };
     const reported: string[] = [];
     const lost = new LostBodies({

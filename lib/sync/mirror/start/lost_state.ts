@@ -24,11 +24,8 @@ import { type MirroredPlace, notePlace, placeIn } from "./mirrored_place.ts";
 /** How often to look whether the folder is back, in milliseconds. */
 const returnMs = 1000;
 
-/**
- * The pauses before a report that the folder is gone, in milliseconds: the first one, one after a failure, and a
- * repeated one.
- */
-const reportMs = { first: 2000, retry: 30_000, again: 3_600_000 };
+/** The pauses before a report that the folder is gone, in milliseconds: the first one, and one after a failure. */
+const reportMs = { first: 2000, retry: 30_000 };
 
 /** A restore is complete after `restMs` without a change, or after `restingMsMax`. In milliseconds. */
 const restMs = 2000;
@@ -97,7 +94,7 @@ export async function regainState(
   while (!signal.aborted && !exists(MirroredFolder.statePath(path))) {
     if (clock.now() >= reportAt) {
       const isReported = await reportFolderGone(parts, gone);
-      reportAt = clock.now() + (isReported ? reportMs.again : reportMs.retry);
+      reportAt = isReported ? Infinity : clock.now() + reportMs.retry;
     }
     await clock.sleep(returnMs, signal);
   }
