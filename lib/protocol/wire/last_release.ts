@@ -2,7 +2,8 @@
  * All that this release does for the last one, 1.4.0: servers upgrade one at a time from there, and from no other.
  *
  * The fields below are only sent, and nothing here reads them. **They can go as soon as 2.0.0 is the last release.**
- * Until then, two errors must also keep their words, as 1.4.0 looks for them: "no room left", and `stoppingError`.
+ * Until then, two errors must keep their words, as 1.4.0 looks for them, too: "no room left", and `stoppingError`. It
+ * also reads the stored field `told` (`sent_log.ts`).
  */
 import { localAddressOf } from "../../ring/address.ts";
 import type { MemberMessage } from "../../ring/message.ts";
