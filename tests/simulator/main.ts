@@ -46,6 +46,18 @@ const noFaults = "none";
 /** With so many seeds, every situation has to be reached; otherwise the simulator has a bug. */
 const seedsForAllSituations = 2_000;
 
+/** The situations that are reached only if clients use conditional writes, or the ring has a site. */
+const contestSituations: ReadonlySet<string> = new Set([
+  "a conditional write is done",
+  "a conditional write is refused",
+  "a version is added before another one",
+  "a lock is taken",
+  "a change of several files is done",
+  "a change of several files is refused",
+  "a server hears of a first file that it has not stored",
+  "a lone server is asked for a private file that it lacks",
+]);
+
 if (import.meta.main) Deno.exit(await main(Deno.args));
 
 /** Runs the seeds that the arguments ask for; returns the exit code. */
