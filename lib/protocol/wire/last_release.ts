@@ -79,8 +79,11 @@ function flagsOf(names: string): Readonly<Record<string, true>> {
 export function statusForLastRelease(status: StatusAnswer): StatusAnswer {
   const dropped = status.dropped && { dropped: { ...status.dropped, namesDeleted: true } };
   // Keys get no `completeness`.
-  return { ...status, ...forAll, ...(status.completeness && forOwner), ...dropped };
+  return { ...status, ...forAll, ...(status.completeness && forOwner), ...dropped, older: [] };
 }
+
+/** A kind of problem that the alert rules of its manual name. The metric is always 0. */
+export const problemKindsOfLastRelease = ["unknown"];
 
 /** For the request of `ring access`. Without this field, 1.4.0 lists no previews. */
 export const accessForLastRelease = { withPreviews: true };

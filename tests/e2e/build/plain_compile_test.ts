@@ -17,8 +17,11 @@ const ip = "127.0.1.1";
 const plainFlags = ["--no-code-cache", `--allow-net=${ip}`, "--allow-read", "--allow-write"];
 const fullBuild = "build it with `deno task compile`";
 
-/** The packages that the program imports. */
-const packages = ["@logtape/logtape", "@rgrove/parse-xml", "deno-std", "ignore", "uqr"];
+/** The packages that the program imports, and `@noble/hashes`, which `@exodus/bytes` names. */
+const packages = [
+  ...["@exodus/bytes", "@logtape/logtape", "@noble/hashes", "@rgrove/parse-xml", "deno-std", "hash-wasm", "ignore"],
+  ...["lru-cache", "negotiator", "p-limit", "p-map", "uqr"],
+];
 
 testOnMachine("a plain deno compile stores its permissions, and no package of the tests", async (machine) => {
   assertStringIncludes(readPage("README.md"), `deno compile ${plainFlags.join(" ")} -o ring main.ts`);

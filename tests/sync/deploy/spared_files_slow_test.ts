@@ -168,7 +168,7 @@ const fates: readonly [what: string, left: string[], act: (owner: Owner) => Prom
   ["a restore of a backup", ["docs/a.txt"], async (owner) => {
     await owner.run("backup ~/backup");
     await owner.run("purge docs/a.txt");
-    await owner.run("restore / --to ~/backup");
+    await owner.run("restore / --from ~/backup");
   }],
   ["a deploy that had it unchanged", [], async (owner) => {
     await owner.run("get / -o ~/all");
