@@ -78,8 +78,9 @@ function flagsOf(names: string): Readonly<Record<string, true>> {
 /** A STATUS as it is sent, and as `ring status --json` prints it. */
 export function statusForLastRelease(status: StatusAnswer): StatusAnswer {
   const dropped = status.dropped && { dropped: { ...status.dropped, namesDeleted: true } };
+  const forScripts = { older: [] };
   // Keys get no `completeness`.
-  return { ...status, ...forAll, ...(status.completeness && forOwner), ...dropped, older: [] };
+  return { ...status, ...forAll, ...(status.completeness && forOwner), ...dropped, ...forScripts };
 }
 
 /** A kind of problem that the alert rules of its manual name. The metric is always 0. */

@@ -38,7 +38,8 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map(
     "library": "runtime/system sync client protocol ring",
     "page": "page/shared albums status protocol",
     "page/shared": "",
-    "cli": "conversions/mirror_units.ts runtime/log.ts runtime/system sync status status/traffic files/photos client library teaching/grade " +
+    "cli":
+      "conversions/mirror_units.ts runtime/log.ts runtime/system sync status status/traffic files/photos client library teaching/grade " +
       "teaching/lab server web files storage protocol ring",
     "cli/start": "runtime/system ring",
     "simulator": "storage protocol ring",
