@@ -137,8 +137,12 @@ Deno.test({
     await using owner = await openAsOwner(await openBrowser(), album);
     const { page } = owner;
     await owner.go("Hush/");
-    const logIn = `fetch("login", { method: "POST", body: new URLSearchParams({ secret: "${password}" }) })`;
-    await page.evaluate(`void ${logIn}.then(() => new BroadcastChannel("ring-logout").postMessage(""))`);
+    // The new login ends the old one. Without the new cookie, the request for the status would look like a logout.
+    const hasCookie = Promise.withResolvers<void>();
+    await page.route("**/status.json*", (route) => hasCookie.promise.then(() => route.continue()));
+    const body = `new URLSearchParams({ secret: "${password}" })`;
+    await page.evaluate(`fetch("login", { method: "POST", body: ${body} }).then(() => {})`);
+    hasCookie.resolve();
     await page.waitForSelector("body.guest tr[data-name='Ada/']");
     assertEquals(word.exec(await contentOf(page)), null);
   },

@@ -87,6 +87,7 @@ Deno.test({
       await watched.assertAccessible();
       await watched.page.click(`${logins}:not(:has-text("this login")) button`);
       await watched.waitForCount(logins, 1);
+      await phone.page.waitForURL(/\/login\?ended/);
       assertEquals((await phone.page.goto(`${page}/tax/a.html`))?.status(), 401);
     } finally {
       await browser.close();

@@ -203,8 +203,9 @@ testOnMachine("undo waits until the server has finished a large change", async (
     bytes: 0,
     digest: "0".repeat(64),
   };
+  const allowed: ClientAnswer = { type: "JUDGE", status: 200 };
   const script = answering(({ type }) =>
-    (type === "PLAN" ? plans.shift() : type === "STATUS" ? status : undefined) ??
+    (type === "PLAN" ? plans.shift() : type === "STATUS" ? status : type === "JUDGE" ? allowed : undefined) ??
       { type: "LOG", status: 200, commands: [], keptFrom: 0 }
   );
   await withServer(script, async (address) => {

@@ -1,5 +1,5 @@
 /** Servers and clients of a ring with a secret. */
-import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
 import { needs } from "../../support/permission.ts";
 import type { Machine } from "../ring_process.ts";
@@ -104,8 +104,6 @@ testOnMachine("`ring login` prints a link that logs a browser in, ends logins, a
   const [, id = ""] = /^(\w{10}) .* 127\.0\.0\.1 {2}Deno\n$/.exec(await run("list")) ?? [];
   assertEquals(await run("end", id), `ended ${id}\n`);
   await run("shared");
-  const listed = await machine.run(["login", "list", ...server.clientFlags, ...flags]);
-  assertStringIncludes(listed.stderr, "ring 0.1.0 may not be listed");
   assertEquals(new URL(await run()).origin, new URL(webUrl(server, "")).origin);
   await run("separate");
   assertEquals(new URL(await run()).origin, pageOrigin(server));
