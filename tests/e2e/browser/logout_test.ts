@@ -137,7 +137,7 @@ Deno.test({
     await using owner = await openAsOwner(await openBrowser(), album);
     const { page } = owner;
     await owner.go("Hush/");
-    // The new login ends the old one. Without the new cookie, the request for the status would look like a logout.
+    // The new login revokes the old cookie. Delays the status request until the browser has the new cookie.
     const hasCookie = Promise.withResolvers<void>();
     await page.route("**/status.json*", (route) => hasCookie.promise.then(() => route.continue()));
     const body = `new URLSearchParams({ secret: "${password}" })`;

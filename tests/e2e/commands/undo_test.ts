@@ -203,11 +203,11 @@ testOnMachine("undo waits until the server has finished a large change", async (
     bytes: 0,
     digest: "0".repeat(64),
   };
-  const allowed: ClientAnswer = { type: "JUDGE", status: 200 };
-  const script = answering(({ type }) =>
-    (type === "PLAN" ? plans.shift() : type === "STATUS" ? status : type === "JUDGE" ? allowed : undefined) ??
-      { type: "LOG", status: 200, commands: [], keptFrom: 0 }
-  );
+  const script = answering(({ type }) => {
+    if (type === "STATUS") return status;
+    if (type === "JUDGE") return { type, status: 200 };
+    return (type === "PLAN" ? plans.shift() : undefined) ?? { type: "LOG", status: 200, commands: [], keptFrom: 0 };
+  });
   await withServer(script, async (address) => {
     const port = address.split(":")[1] ?? "";
     const args = ["client", "--ip", "127.0.0.1", "--port", port, "--undo", "--dry-run"];
