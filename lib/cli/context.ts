@@ -10,6 +10,7 @@ import type { UnreachedServer } from "../protocol/requests.ts";
 import { HandshakeError } from "../protocol/wire/protocol_error.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import { isLoopback, portDefault } from "../ring/address.ts";
+import type { RingAccess } from "../sync/folder/selection.ts";
 import type { Progress, ProgressTotals, Report } from "../sync/report.ts";
 import { readCredentials, readSecret } from "./connection/credential_files.ts";
 import { closedText, type FoundRing, otherServerAdvice } from "./connection/find_ring.ts";
@@ -86,10 +87,14 @@ export class CommandContext extends Remote implements Report {
     return this.#options.verbose;
   }
 
-  /** The files that must never be uploaded: with them, anybody could use the ring. */
-  get secrets(): readonly string[] {
-    const { secretFile, tls } = this.#options;
-    return [secretFile, tls?.key].filter((path) => path !== undefined);
+  /** The things that must never be uploaded: with them, anybody could use the ring. */
+  async ringAccess(): Promise<RingAccess> {
+    const [{ secretFile, tls }, { secret }] = [this.#options, await this.connectOptions()];
+    const secrets = [secretFile, tls?.key].filter((path) => path !== undefined);
+    if (!secret?.all.some(({ computer }) => computer !== undefined)) return { secrets, secret };
+    // `ring join` has saved them with the password of this computer.
+    const rings = JoinedRings.ofUser().read().filter((ring) => secret.is(ring.secret.reveal()));
+    return { secrets, secret, fingerprints: rings.flatMap(({ fingerprints = [] }) => fingerprints) };
   }
 
   /** Whether the ring is one that the user has joined: no flag names a server or a secret. */

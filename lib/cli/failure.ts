@@ -147,8 +147,10 @@ function findCause<T extends Error>(error: unknown, errorClass: new (...args: ne
 
 /**
  * The exit code of an upload without these files. It is an error if a file was left out because of its content: perhaps
- * its site needs it.
+ * its site needs it. With `isComplete`, also if it was left out because of guests: the user may delete the original.
  */
-export function exitCodeFor(excluded: readonly ExcludedFile[]): ExitCode {
-  return excluded.some(({ reason }) => reason === "key") ? exitCode.failed : exitCode.done;
+export function exitCodeFor(excluded: readonly ExcludedFile[], { isComplete = false } = {}): ExitCode {
+  const isMissed = ({ reason, audience }: ExcludedFile) =>
+    reason === "key" || reason === "ringSecret" || (isComplete && (audience === "guests" || audience === "unknown"));
+  return excluded.some(isMissed) ? exitCode.failed : exitCode.done;
 }

@@ -10,7 +10,8 @@ export { confirmLostPasswords, describeReaders, prepareUpload } from "./files/de
 export { showFolderPicker } from "./files/folder_picker.ts";
 export { Gallery } from "./photos/gallery.ts";
 export { takeInbox } from "./uploads/inbox_dialog.ts";
-export { chooseFiles, placeFiles } from "./uploads/dropped.ts";
+export { placeFiles } from "./uploads/dropped.ts";
+export { chooseFilesIn } from "./uploads/uploads.ts";
 export { withDates } from "./photos/photo_dates.ts";
 export { showPreview } from "./files/preview.ts";
 export { makeFolder, moveTo, rename } from "./files/renaming.ts";

@@ -276,10 +276,8 @@ async function beginUploads(chosen: readonly NamedFile[], folder: string): Promi
   history?.timeSlider.close();
   let parts: Awaited<ReturnType<typeof loadOnDemand>> | void;
   while (!(parts = await loadOnDemand().catch(waitForLine)));
-  const { wanted, note } = parts.chooseFiles(chosen);
-  if (wanted.length === 0 && note !== "") toast.show(note);
   // A browser that is refused during an upload sends the rest of the file before it reads the answer.
-  if (wanted.length === 0 || !await mayWrite()) return;
+  if (chosen.length === 0 || !await mayWrite()) return;
   // The page may have no status yet, or that of a visitor from before the login.
   while (ring.status === undefined || ring.status.needsLogin) {
     await ring.loadStatus();
@@ -287,7 +285,7 @@ async function beginUploads(chosen: readonly NamedFile[], folder: string): Promi
     await waitForLine();
   }
   // With a site folder, the top is private, and no place for the files of a site.
-  const placed = folder === "" && ring.status.site !== undefined ? wanted : parts.placeFiles(wanted, folder);
+  const placed = parts.placeFiles(chosen, folder, { mayBeSite: folder !== "" || ring.status.site === undefined });
   for (const named of placed) {
     if (place !== undefined && named.name.startsWith(place)) named.pathInLink = named.name.slice(place.length);
   }
@@ -296,7 +294,9 @@ async function beginUploads(chosen: readonly NamedFile[], folder: string): Promi
   if (prepared === undefined) return;
   if ("error" in prepared) return toast.show(`Not added: ${prepared.error}`);
   uploads ??= new parts.Uploads(ring, { onDone: showDone });
-  await uploads.add(await parts.withDates(placed), `${prepared.note} ${note}`.trim());
+  const { wanted, leftOut } = await parts.chooseFilesIn(placed, { folder, status: ring.status });
+  if (leftOut !== undefined) uploads.offer(leftOut);
+  await uploads.add(await parts.withDates(wanted), prepared.note);
 }
 
 function waitForLine(): Promise<void> {

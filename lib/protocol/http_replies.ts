@@ -3,6 +3,7 @@
  * nothing: the same program has sent it. A time is a number of milliseconds since 1970, or a text as in ISO 8601.
  */
 import type { FileRecord } from "../ring/file_record.ts";
+import type { PlaceAudience } from "./audiences.ts";
 import type { AccessKey } from "./internal_files/access_key.ts";
 import type { MirrorList } from "./internal_files/mirror_list.ts";
 import type { Cover, DatePage } from "./photo_facts.ts";
@@ -37,6 +38,7 @@ export interface Replies {
   "empty": Part<{ purged: number; skipped: readonly string[] }>;
   "end-login": { id: string };
   "extend": { name: string; until: number | undefined };
+  "audiences.json": { audiences: readonly PlaceAudience[] };
   "files.json": Part<{ files: readonly Omit<FolderEntry, "type">[] }>;
   /** Also that of `at/TIME/FOLDER/`, which has the `earlier` name of a renamed folder. */
   "folder.json": Part<

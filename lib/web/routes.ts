@@ -112,6 +112,7 @@ export const routes: readonly Route[] = [
     ...forReaders,
     handle: compressed((routes, call) => routes.controlFor(call).folder(call.request, routes.parts.rules)),
   },
+  { path: "_ring/audiences.json", ...forWriters, forKeys: true, handle: (routes, call) => routes.audiences(call) },
   { path: "_ring/locks.json", ...forReaders, handle: report((control) => control.listLocks()) },
   { path: "_ring/events", ...forReaders, takesTicket: true, handle: (routes, call) => routes.listen(call) },
   {

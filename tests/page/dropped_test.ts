@@ -1,26 +1,48 @@
 /// <reference lib="dom" />
 /** Files that are dropped on the page, before they are uploaded. */
 import { assertEquals } from "@std/assert";
-import { chooseFiles, placeFiles, readDrop } from "../../lib/page/uploads/dropped.ts";
+import { placeFiles, readDrop } from "../../lib/page/uploads/dropped.ts";
+import { chooseFiles } from "../../lib/page/uploads/left_out.ts";
+import type { PlaceAudience } from "../../lib/protocol/audiences.ts";
+import { Secret } from "../../lib/protocol/wire/secret.ts";
 
 function filesOf(...names: string[]): { name: string; file: File }[] {
   return names.map((name) => ({ name, file: new File([], name) }));
 }
 
-Deno.test("secrets and version control in a folder are left out, and named", () => {
-  const { wanted, note } = chooseFiles(
-    filesOf(...["site/index.html", "site/.env", "site/.git/config", "site/.git/HEAD"], ...[
-      "site/a/.DS_Store",
-      "site/.well-known/security.txt",
-    ]),
-  );
-  assertEquals(wanted.map(({ name }) => name), ["site/index.html", "site/.well-known/security.txt"]);
-  assertEquals(note, "Left out, as not meant for the web: .env, .git/ and .DS_Store.");
+const project = ["a.txt", ".env", ".git/config", ".git/HEAD", "a/.DS_Store", ".well-known/security.txt", "old~/b.txt"];
+
+/** The places that are left out when `project/` is added to `to/`. */
+async function leftOutOf(
+  audiences: readonly PlaceAudience[],
+  files = filesOf(...project.map((one) => `project/${one}`)),
+) {
+  const { wanted, leftOut } = await chooseFiles(placeFiles(files, "to/"), { audiences, obeysPasswords: () => true });
+  assertEquals(wanted.length + (leftOut?.files.length ?? 0), files.length);
+  return leftOut?.places.map((place) => place.slice("to/project/".length));
+}
+
+for (const audience of ["visitors", "guests", "unknown"] as const) {
+  Deno.test(`secrets and version control are left out, and named, for the audience ${audience}`, async () => {
+    assertEquals(await leftOutOf([{ place: "to/", audience }]), [".env", ".git/", "a/.DS_Store", "old~/"]);
+  });
+}
+
+Deno.test("a private folder gets all but system files, and each file is judged by its own path", async () => {
+  const closed = { place: "to/", audience: "nobody" } as const;
+  assertEquals(await leftOutOf([closed]), ["a/.DS_Store"]);
+  assertEquals(await leftOutOf([closed, { place: "to/project/.git/", audience: "guests" }]), [".git/", "a/.DS_Store"]);
 });
 
-Deno.test("a file that was chosen by itself is wanted", () => {
-  const files = filesOf(".env", "notes.txt");
-  assertEquals(chooseFiles(files), { wanted: files, note: "" });
+Deno.test("a private folder gets no secrets beside a _headers that may open it, and no secret of a ring", async () => {
+  const closed = [{ place: "to/", audience: "nobody" }] as const;
+  assertEquals(await leftOutOf(closed, filesOf("project/a/_headers", "project/a/.env", "project/.env")), ["a/.env"]);
+  const file = new File([`RING_SECRET=${Secret.generate()}\n`], ".env");
+  assertEquals(await leftOutOf(closed, [{ name: "project/.env", file }]), [".env"]);
+});
+
+Deno.test("a file that was chosen by itself is wanted", async () => {
+  assertEquals(await leftOutOf([], filesOf(".env", "notes.txt")), undefined);
 });
 
 Deno.test("a folder keeps its name, unless it is a web site", () => {

@@ -18,6 +18,7 @@ await loadPart({
   "tests/cli/connection/find_ring_test.ts": () => import("../cli/connection/find_ring_test.ts"),
   "tests/cli/context_test.ts": () => import("../cli/context_test.ts"),
   "tests/cli/failure_test.ts": () => import("../cli/failure_test.ts"),
+  "tests/cli/files/audiences_test.ts": () => import("../cli/files/audiences_test.ts"),
   "tests/cli/files/delete_test.ts": () => import("../cli/files/delete_test.ts"),
   "tests/cli/files/deploys_test.ts": () => import("../cli/files/deploys_test.ts"),
   "tests/cli/files/disk_use_test.ts": () => import("../cli/files/disk_use_test.ts"),

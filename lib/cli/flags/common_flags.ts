@@ -136,10 +136,10 @@ export const uploadNote = `\
 Uploads
   If a path does not exist, nothing is uploaded. A file that cannot be read is skipped,
   but it stops the deploy of a site.
-  Some files in a folder are excluded: version control (.git), secrets (.env, private
-  keys), system files (.DS_Store, Thumbs.db, *~), and those that the file .ringignore
-  lists by the rules of .gitignore. --all uploads them too, but never the data of ring
-  servers or the secret file of this command.
+  System files (.DS_Store, Thumbs.db, *~) are excluded, and those that .ringignore lists
+  by the rules of .gitignore. Where visitors or guests can read them, so are secrets
+  (.env, private keys), .git and other hidden files. --all uploads them too, but never the
+  data of ring servers or the secret file of this command.
   An upload is done when every server has the file. That may take longer than --timeout.
 `;
 

@@ -1,15 +1,18 @@
 /** The guesses that an upload should be private. Each refuses the upload at a public path, and marks nothing. */
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
+import { confidentialIn } from "../../protocol/records/confidential.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { folderAbove, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import { isProgramFile, repositoryOf } from "../../protocol/records/program_files.ts";
+import { describeSecrets, findSecretPlace } from "../../protocol/records/secret_places.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 import { Turns } from "../../runtime/turn.ts";
+import { takeSmall } from "../../storage/body.ts";
 import type { Files, NameOptions, Refused } from "../backend.ts";
 import { findRecord } from "../find_file.ts";
 import { findProtection } from "./listed_readers.ts";
 import { rulesAfter } from "./readers.ts";
-import type { SiteRules } from "./site_rules.ts";
+import type { FoundProtection, SiteRules } from "./site_rules.ts";
 import type { Write, Writes } from "./write_intent.ts";
 
 /** The writes of files in a change. */
@@ -26,7 +29,37 @@ interface PlannedFiles {
 
 /** Refuses a change that would probably publish something by mistake. */
 export async function findSuspect(backend: Files, change: PlannedFiles): Promise<Refused | undefined> {
-  return await findProgramData(backend, change) ?? await findRenamed(backend, change);
+  return await findProgramData(backend, change) ?? await findRenamed(backend, change) ??
+    await findSecrets(backend, change);
+}
+
+/**
+ * Refuses a move or a copy that lets visitors read the secrets or the repository of a private folder. A file that the
+ * user moves by itself is meant to.
+ */
+async function findSecrets(backend: Files, change: PlannedFiles): Promise<Refused | undefined> {
+  const { writes, marks, before, privacy } = change;
+  const copies = () =>
+    writes().filter(({ line: { name }, intent }) => intent.type === "copy" && isPublished(privacy, name));
+  // Programs move a folder with a single write for each file.
+  const isNamed = change.single === undefined && copies().take(2).toArray().length === 1;
+  const [secrets, turns] = [new Set<string>(), new Turns()];
+  let after: SiteRules | undefined;
+  for (const { line: { name, sha256 }, sources: [source] } of copies()) {
+    if (turns.isOver) await turns.share();
+    if (source === undefined || !isForNobody(await findProtection(source.name, { backend, rules: before }))) continue;
+    after ??= await rulesAfter(backend, [...marks, ...headersIn(writes)]);
+    if (isForNobody(await findProtection(name, { backend, rules: after }))) continue;
+    const place = findSecretPlace(name, "") && findSecretPlace(source.name, "");
+    if (isNamed && !place?.endsWith("/")) continue;
+    const bytes = place === undefined ? takeSmall(backend.openBody(sha256)) : undefined;
+    if (place !== undefined || (bytes && confidentialIn(bytes, name))) secrets.add(place ?? source.name);
+  }
+  return secrets.size === 0 ? undefined : { status: 409, error: describeSecrets([...secrets], privacy) };
+}
+
+function isForNobody(protection: FoundProtection): boolean {
+  return protection !== undefined && ("detail" in protection || protection.users.length === 0);
 }
 
 /** Refuses a new repository of restic, or a new state of Terraform. A state can have passwords. */

@@ -167,6 +167,12 @@ export class SiteHeaders {
     })?.line;
   }
 
+  /** The files and folders, relative to this file, in which its passwords may let visitors in. */
+  get passwordPlaces(): readonly string[] {
+    if (this.flaw !== undefined) return [""];
+    return this.protectedPaths.map((path) => decodeURI(path).normalize().slice(1).replace(/[^/]*[*:].*/s, ""));
+  }
+
   /** The header fields for a decoded path: often the same object as before, which has a known entity tag. */
   find(path: string): ReplyFields {
     const known = this.#found.get(path);

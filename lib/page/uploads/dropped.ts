@@ -1,10 +1,11 @@
 /** Dropped or selected files, with the names they will have in the ring. */
-import { exclusionReason } from "../../protocol/records/excluded_names.ts";
-import { topOf } from "../../protocol/records/name.ts";
-import { nameAll } from "../../status/state.ts";
+import { foldersOf, topOf } from "../../protocol/records/name.ts";
 
-/** `pathInLink` is the rest of the name after the folder of a link. It stays true when that folder is renamed. */
-export type NamedFile = { name: string; file: File; pathInLink?: string | undefined };
+/**
+ * `pathInLink` is the rest of the name after the folder of a link. It stays true when that folder is renamed. `depth` is
+ * the number of parts at the end of the name that are below the file or folder that the user chose.
+ */
+export type NamedFile = { name: string; file: File; pathInLink?: string | undefined; depth?: number };
 
 /** The dropped files, including those in dropped folders. */
 export async function readDrop(transfer: DataTransfer): Promise<NamedFile[]> {
@@ -32,31 +33,12 @@ export function readChoice(list: FileList): NamedFile[] {
  *
  * @param folder empty, or with a slash at its end
  */
-export function placeFiles(files: readonly NamedFile[], folder: string): NamedFile[] {
+export function placeFiles(files: readonly NamedFile[], folder: string, { mayBeSite = true } = {}): NamedFile[] {
   const tops = new Set(files.map(({ name }) => topOf(name)));
   const [top = ""] = tops;
-  const isSite = files.some(({ name }) => name === `${top}index.html`);
+  const isSite = mayBeSite && files.some(({ name }) => name === `${top}index.html`);
   const cut = tops.size === 1 && isSite ? top.length : 0;
-  return files.map(({ name, file }) => ({ name: folder + name.slice(cut), file }));
-}
-
-/**
- * Leaves out what does not belong on the web, such as `.env` and `.git/`, as `ring put` does. A file that was chosen by
- * itself is wanted.
- *
- * @returns `note` says what was left out; empty if nothing was
- */
-export function chooseFiles(files: readonly NamedFile[]): { wanted: NamedFile[]; note: string } {
-  const excluded = new Set<string>();
-  const wanted = files.filter(({ name }) => {
-    const parts = name.split("/");
-    const index = parts.findIndex((part, index) => index > 0 && exclusionReason(part) !== undefined);
-    if (index < 0) return true;
-    excluded.add(parts[index] + (index < parts.length - 1 ? "/" : ""));
-    return false;
-  });
-  const names = [...excluded].map((name) => ({ name }));
-  return { wanted, note: names.length === 0 ? "" : `Left out, as not meant for the web: ${nameAll(names)}.` };
+  return files.map(({ name, file }) => ({ name: folder + name.slice(cut), file, depth: foldersOf(name).length }));
 }
 
 /** @param files the files that were found so far; this function adds more */

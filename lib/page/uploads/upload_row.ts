@@ -4,6 +4,7 @@ import { onPress } from "../controls/presses.ts";
 import { element, setText } from "../shared/element.ts";
 import { words } from "../files/file_row.ts";
 import { lastPart } from "../files/names.ts";
+import type { LeftOut } from "./left_out.ts";
 
 /** An upload shows a dot for each server, up to this number of servers. */
 const dotsMax = 8;
@@ -77,4 +78,12 @@ export class UploadRow {
     this.#copies.classList.toggle("all", count >= this.#servers);
     this.say(this.#servers === 0 ? "added" : `on ${count} of ${countText(all, "server")}`);
   }
+}
+
+/** Names all that an upload has left out, with a button that calls `add`. */
+export function leftOutRow({ title, places }: LeftOut, add: () => Promise<void>): HTMLElement {
+  const button = element("button", { type: "button" }, "Add anyway");
+  onPress(button, add);
+  const names = element("small", { class: "soft", tabindex: "0" }, places.join("\n"));
+  return element("div", { class: "left-out" }, element("span", {}, `${title}:`), button, names);
 }

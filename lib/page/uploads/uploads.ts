@@ -4,8 +4,9 @@
  * Small files are sent with one request, many of them together. All others, and the small ones whose request has
  * failed, are resumable uploads (`resumable_upload.ts`): these wait when the line breaks.
  */
+import type { OwnStatus } from "../../protocol/http_replies.ts";
 import { encodeReference } from "../../protocol/records/name.ts";
-import { fileUrl, home, ringUrl } from "../addresses.ts";
+import { fileUrl, home, isOutsideSite, ringUrl } from "../addresses.ts";
 import { beginCommand, type Done, reasonIn, send } from "../command.ts";
 import type { NamedFile } from "./dropped.ts";
 import { find, setText } from "../shared/element.ts";
@@ -17,15 +18,20 @@ import { parallelMax } from "../parallel.ts";
 import { choose, whenFree } from "../controls/question.ts";
 import { type Outcome, Route, uploadResumably } from "./resumable_upload.ts";
 import { isAdder, mayChange, placeOfLink } from "../login/rights.ts";
+import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
+import { chooseFiles, hasExcluded, type LeftOut } from "./left_out.ts";
 import { encodePack, takePack } from "./upload_packs.ts";
 import { dateField, mayRetry, sendRequest, type UploadRequest } from "./upload_request.ts";
-import { UploadRow } from "./upload_row.ts";
+import { leftOutRow, UploadRow } from "./upload_row.ts";
 import { UploadTotal } from "./upload_total.ts";
 
 /** The most successful uploads in the list, and how long each stays there, in milliseconds. Failed ones all stay. */
 const shownMax = 40;
 const doneMs = 4000;
+
+/** How long the system files that were left out are shown, in milliseconds. */
+const litterMs = 10_000;
 
 /** The largest file that is sent with one request, in bytes. */
 const smallBytesMax = 256 * 1024;
@@ -44,10 +50,23 @@ type Choice = { ifTaken: keyof typeof takenFields; answer?: Promise<boolean> };
 /** `isAlone` if it has to be a resumable upload. */
 type Job = NamedFile & { choice: Choice; isAlone: boolean };
 
+/** Chooses the files to upload into a folder. Asks the server who can read them, if that matters. */
+export async function chooseFilesIn(
+  files: readonly NamedFile[],
+  { folder, status }: { folder: string; status: OwnStatus | undefined },
+): ReturnType<typeof chooseFiles> {
+  const found = hasExcluded(files) ? await readJson("audiences.json", { folder }) : { audiences: [] };
+  return await chooseFiles(files, {
+    audiences: found?.audiences ?? [{ place: folder, audience: "unknown" }],
+    obeysPasswords: (name) => !isOutsideSite(name, status),
+  });
+}
+
 /** The uploads of this page. */
 export class Uploads {
   #panel = find("uploads", HTMLElement);
   #list = find("uploads-list", HTMLElement);
+  #leftOut = find("uploads-left-out", HTMLElement);
   #summary = find("uploads-summary", HTMLElement);
   #note = find("uploads-note", HTMLElement);
   #bar = find("uploads-progress", HTMLProgressElement);
@@ -135,6 +154,23 @@ export class Uploads {
     this.#total.add(files.map(({ file }) => file.size), Date.now());
     this.#keepScreenOn();
     this.#next();
+  }
+
+  /** Lists the files that an upload leaves out, with a button that adds them. Only system files go by themselves. */
+  offer(leftOut: LeftOut): void {
+    const remove = () => {
+      row.remove();
+      this.#show();
+    };
+    const row = leftOutRow(leftOut, async () => {
+      if (!await mayWrite()) return;
+      this.#close.focus();
+      await this.add(leftOut.files);
+      remove();
+    });
+    this.#leftOut.append(row);
+    if (leftOut.isLitter) setTimeout(remove, litterMs);
+    this.#show();
   }
 
   /** Notes that a server has stored a file. */
@@ -324,6 +360,7 @@ export class Uploads {
     if (this.#total.left === 0) {
       this.#failed = [];
       this.#list.replaceChildren();
+      this.#leftOut.replaceChildren();
     }
     if (this.#waiting.length > 0) this.#drop(this.#waiting.splice(0), "stopped");
     this.#stopper.abort();
@@ -358,7 +395,7 @@ export class Uploads {
     this.#bar.value = fraction;
     this.#bar.hidden = this.#note.hidden = left === 0;
     this.#again.hidden = left > 0 || this.#failed.length === 0;
-    this.#panel.hidden = left === 0 && this.#list.children.length === 0;
+    this.#panel.hidden = left === 0 && this.#list.children.length + this.#leftOut.children.length === 0;
   }
 }
 

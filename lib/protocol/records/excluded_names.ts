@@ -1,11 +1,13 @@
 /**
  * The names of files that do not belong on the web: secrets, version control, and files of the operating system or an
- * editor. Programs and the page leave them out when a whole folder is uploaded.
+ * editor. Commands and the web UI leave them out when a whole folder is uploaded. Where no visitor or guest can read the
+ * files, they leave out only a few.
  */
 
 /** Why a file is left out. */
 export type ExclusionReason =
   | "key"
+  | "ringSecret"
   | "password"
   | "confidential"
   | "otherHost"
@@ -80,6 +82,8 @@ const patterns: readonly (readonly [ExclusionReason, RegExp])[] = [
 export interface ExclusionOptions {
   /** Whether the patterns for temporary files are skipped, as for a folder in a mirror. */
   readonly isLasting?: boolean;
+  /** Whether a private folder gets the files of version control, too. */
+  readonly hasRepositories?: boolean | undefined;
 }
 
 /** The reason why files and folders of this name are left out; `undefined` if they are not. */
@@ -102,7 +106,8 @@ const passingNames = /^([.~].*\.(tmp|lock|lck)|.*\.kdbx\.lock|\.goutputstream-.*
  */
 export function privateExclusionReason(name: string, options: ExclusionOptions = {}): ExclusionReason | undefined {
   if (name.toLowerCase() === ".ring" || (!options.isLasting && passingNames.test(name))) return "system";
-  return patternsFor(options).find(([reason, pattern]) => !siteReasons.includes(reason) && pattern.test(name))?.[0];
+  const found = patternsFor(options).find(([reason, pattern]) => !siteReasons.includes(reason) && pattern.test(name));
+  return found?.[0] === "versionControl" && options.hasRepositories ? undefined : found?.[0];
 }
 
 /**
@@ -111,4 +116,9 @@ export function privateExclusionReason(name: string, options: ExclusionOptions =
  */
 export function isForNewFiles(reason: ExclusionReason): boolean {
   return ["dotFile", "packages", "unfinished", "conflict"].includes(reason);
+}
+
+/** Whether a text has something like the secret that ring generates. Any of them may be the secret of this ring. */
+export function hasGeneratedSecret(text: string): boolean {
+  return /\bring\.[\w-]{43}(?![\w-])/.test(text);
 }

@@ -1,5 +1,6 @@
 /** The requests that list files, wait for their changes, or get many small ones, and their answers. */
 import { nameBytesMax, packedFilesMax, pageRecordsMax } from "../../ring/file_record.ts";
+import { audienceKinds } from "../audiences.ts";
 import {
   listOf,
   type Message,
@@ -45,6 +46,8 @@ const readListOptions = objectOf({}, {
   withReaders: readTrue,
   /** Asks which data of programs everybody can read. */
   withExposed: readTrue,
+  /** Asks for the audiences of the names at `prefix`. */
+  withAudiences: readTrue,
   /** Needs only the files with a permission of their own, and those of a deploy of the whole ring. It may get more. */
   marked: readTrue,
   /** Needs only this many files. It may get more. */
@@ -119,6 +122,8 @@ export const listAnswers = {
     readers: readListedReaders,
     /** With `withExposed`: the folders of public repositories of restic, and the public states of Terraform. */
     exposed: readPlaces,
+    /** With `withAudiences`, if the server can find them now. */
+    audiences: listOf(objectOf({ place: textUpTo(nameBytesMax + 1), audience: oneOf(audienceKinds) }), pageRecordsMax),
   }),
   /** The contents follow in the order of the request, without the `missing` ones. They have `size` bytes in all. */
   BODIES: objectOf({ status, size: readBodySize, missing: readHashes }),

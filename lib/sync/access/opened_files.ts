@@ -5,11 +5,11 @@
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { confidentialIn } from "../../protocol/records/confidential.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { findSecretPlace } from "../../protocol/records/secret_places.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import { confidentialIn } from "../folder/excluded_files.ts";
 import { textBytesMax } from "../folder/read_file.ts";
 import { currentVersion, pipelined } from "../receive.ts";
 import { bytesOf } from "../ring_files.ts";

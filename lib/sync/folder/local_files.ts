@@ -2,12 +2,15 @@
 import { hash } from "node:crypto";
 import { basename, resolve, sep } from "node:path";
 import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
+import { RingError } from "../../client/ring_error.ts";
 import { redirectsName } from "../../files/site/redirects.ts";
+import { type Audience, audienceRule, type PlaceAudience } from "../../protocol/audiences.ts";
 import { type ExclusionReason, exclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import {
   foldersAbove,
   headersName,
   isHeadersFile,
+  isWithin,
   nameError,
   quotePath,
   quoteText,
@@ -15,15 +18,16 @@ import {
 import { compareText } from "../../ring/membership/member.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { ArgumentError, isMissing, LocalError, localFailure, notUtf8Reason } from "../local_error.ts";
-import { type ExcludedFile, ignoreFileName, readConfidential } from "./excluded_files.ts";
+import { type ExcludedFile, ignoreFileName, readConfidential, reasonText } from "./excluded_files.ts";
 import type { KnownHashes } from "./known_hashes.ts";
 import { isOwnerOnly } from "./owner_only.ts";
 import { ListedPlaces, privateListName } from "./private_list.ts";
 import { keptBytesMax, keptOverheadBytes, type SmallContent, smallContentOf, textBytesMax } from "./read_file.ts";
-import { SecretFiles, Selection } from "./selection.ts";
+import { hasRingSecret, type RingAccess, SecretFiles, Selection } from "./selection.ts";
+import { readHeaders } from "./site_rule_files.ts";
 
 /** How to upload a file that is refused. */
-export const allHint = "add --all if everybody may read it";
+const allHint = "add --all if everybody may read it";
 
 /** A file to upload. */
 export interface LocalFile {
@@ -59,6 +63,8 @@ export interface LocalFiles {
   readonly moved?: readonly string[];
   /** The `_headers` that `.ringignore` leaves out, in folders that take part. */
   readonly ignoredHeaders?: readonly Pick<LocalFile, "path" | "name">[];
+  /** The audiences of the folders, as the ring has told them. */
+  readonly audiences?: readonly PlaceAudience[];
 }
 
 /** A path that cannot be uploaded, and why. */
@@ -72,29 +78,55 @@ export interface UnreadableFile extends LocalFailure {
   readonly name: string;
 }
 
+/** The place of the ring that gets the files. */
+export interface Destination {
+  /** Asks the ring for the audiences at a file or a folder. */
+  findAudiences(place: string): Promise<readonly PlaceAudience[]>;
+  /** Whether the passwords of a `_headers` with this name would let visitors in. */
+  obeysPasswords(name: string): Promise<boolean>;
+  /** Whether a place has no password and no share link, so that a mark would close it to all. */
+  isForEverybody(place: string): Promise<boolean>;
+  /** Finds out which files the ring has already, in folders or under these names. */
+  findPublished(files: readonly ExcludedFile[]): Promise<readonly string[]>;
+}
+
+const publicDestination: Destination = {
+  findAudiences: () => Promise.resolve([]),
+  obeysPasswords: () => Promise.resolve(true),
+  isForEverybody: () => Promise.resolve(false),
+  findPublished: () => Promise.resolve([]),
+};
+
 /** How to search. */
-export interface FindOptions {
+export interface FindOptions extends Partial<RingAccess> {
   /** The name for a single file; if absent, files are named after their paths. */
   readonly name?: string | undefined;
   /** The beginning of the names of all files. */
   readonly prefix?: string | undefined;
   /** Whether files in a folder are named with the name of the folder, unless its path ends in a slash. */
   readonly keepsFolderNames?: boolean | undefined;
-  /** Files that give access to the ring, and are never uploaded. */
-  readonly secrets?: readonly string[];
+  /** Whether the files of version control are included where no visitor or guest can read them. */
+  readonly hasRepositories?: boolean;
   /** Whether to include files that do not belong on the web. */
   readonly all?: boolean | undefined;
   /** The files whose content is known: a sync need not read them again. The caller saves them. */
   readonly known?: KnownHashes;
-  /** Finds out which files the ring has already, in folders or under these names. By default, it has none. */
-  readonly findPublished?: (files: readonly ExcludedFile[]) => Promise<readonly string[]>;
+  /** By default, the ring is empty, and visitors read everything. */
+  readonly destination?: Partial<Destination>;
   /** The most files in the folders; {@linkcode commandFilesMax} by default. */
   readonly filesMax?: number;
 }
 
 /** A search in progress. */
 interface Search {
-  readonly secrets: readonly string[];
+  readonly access: RingAccess;
+  readonly destination: Destination;
+  readonly hasRepositories: boolean;
+  /** The audiences of the folders so far, as the ring has told them. */
+  readonly audiences: PlaceAudience[];
+  /** The places of the ring into which the passwords of a local `_headers` let visitors. */
+  readonly opened: string[];
+  audienceOf: (name: string) => Audience;
   readonly all: boolean;
   readonly known: KnownHashes | undefined;
   readonly filesMax: number;
@@ -139,17 +171,22 @@ interface Published {
  * paths within that folder, and come in alphabetical order, except those that are only uploaded because the ring has
  * them already.
  *
- * Files in folders that do not belong on the web are left out. A file that is itself among `paths` is included, unless
- * it is confidential: that needs `all`.
+ * Where visitors or guests can read them, files in folders that do not belong on the web are left out. A file that is
+ * itself among `paths` is included, unless it is confidential: there, that needs `all`.
  *
  * @throws {ArgumentError} if two files would get the same name, if `name` is given for a folder, or if there are too
  * many.
  */
 export async function findLocalFiles(paths: readonly string[], options: FindOptions = {}): Promise<LocalFiles> {
-  const { name, prefix = "", keepsFolderNames = false, secrets = [], all = false } = options;
-  const { known, findPublished, filesMax = commandFilesMax } = options;
+  const { name, prefix = "", keepsFolderNames = false, secrets = [], secret, fingerprints, all = false } = options;
+  const { known, destination, hasRepositories = false, filesMax = commandFilesMax } = options;
   const search: Search = {
-    secrets,
+    access: { secrets, secret, fingerprints },
+    destination: { ...publicDestination, ...destination },
+    hasRepositories,
+    audiences: [],
+    opened: [],
+    audienceOf: () => "visitors",
     all,
     known,
     filesMax,
@@ -169,23 +206,20 @@ export async function findLocalFiles(paths: readonly string[], options: FindOpti
       const folder = keepsFolderNames ? folderNameOf(path) : "";
       await addPath({ path, name, top: prefix, prefix: prefix + folder }, search);
     } catch (cause) {
-      if (cause instanceof ArgumentError) throw cause;
+      if (cause instanceof ArgumentError || cause instanceof RingError) throw cause;
       search.wrong.push({ path, error: localFailure(cause, `put ${quotePath(path)}`) });
     }
   }
-  await addPublished(search, findPublished);
+  await addPublished(search);
   const { places, moved } = search.listed;
   return { ...search, ...withoutDoubles(search), places: [...places], moved: [...moved] };
 }
 
 /** Adds the undecided files that the ring has already, and leaves out the others. */
-async function addPublished(
-  search: Search,
-  findPublished: FindOptions["findPublished"] = () => Promise.resolve([]),
-): Promise<void> {
-  const { undecided } = search;
+async function addPublished(search: Search): Promise<void> {
+  const { undecided, destination } = search;
   if (undecided.length === 0) return;
-  const files = (await findPublished(undecided)).map((name) => name.normalize());
+  const files = (await destination.findPublished(undecided)).map((name) => name.normalize());
   const folders = files.flatMap(foldersAbove);
   const names = new Set([...files, ...folders]);
   // Folders with packages add more entries meanwhile.
@@ -194,15 +228,33 @@ async function addPublished(
   }
 }
 
+/** A file or a folder that the user has named. */
+interface NamedFile {
+  readonly path: string;
+  /** Its name in the ring, and the parts of its names that may tell that it has passwords. */
+  readonly name: string;
+  readonly parts: readonly string[];
+  /** The result of `readConfidential`. */
+  readonly confidential?: string | undefined;
+  readonly bytes?: Uint8Array | undefined;
+}
+
 /**
- * Checks that a file which the user names does not usually have passwords: neither itself nor its folder has such a
- * name.
+ * Checks a file or a folder that the user has named. One that may have passwords or a key is uploaded only where no
+ * visitor or guest can read it.
  *
- * @throws {LocalError} if one of the names is that of such files.
+ * @throws {LocalError} if it is refused.
  */
-export function assertNoPasswords(path: string, names: readonly string[]): void {
-  if (!names.some((name) => exclusionReason(name) === "confidential")) return;
-  throw cannotPut(path, `files with this name often contain passwords; ${allHint}`);
+export async function assertNoSecret(
+  { path, name, parts, confidential, bytes = new Uint8Array() }: NamedFile,
+  { access, destination }: Pick<Search, "access" | "destination">,
+): Promise<void> {
+  const hasName = parts.some((part) => exclusionReason(part) === "confidential");
+  if (!hasName && confidential === undefined) return;
+  const isClosed = audienceRule(await destination.findAudiences(name))(name) === "nobody";
+  if (isClosed && !hasRingSecret(bytes, access)) return;
+  const danger = hasName ? "files with this name often contain passwords" : `it contains ${confidential}`;
+  throw cannotPut(path, isClosed ? reasonText("ringSecret") : `${danger}; ${allHint}`);
 }
 
 /** The name that `cp -r` and rsync keep of a folder: `photos/` for `photos`, none for `photos/` and `.`. */
@@ -220,21 +272,29 @@ async function addPath(
 ): Promise<void> {
   const info = Deno.statSync(path);
   const folders = resolve(path).split(sep).slice(info.isDirectory ? -1 : -2);
-  if (!search.all) assertNoPasswords(path, [...folders, basename(given ?? "")]);
+  const parts = [...folders, basename(given ?? "")];
   if (info.isDirectory) {
     if (given !== undefined) {
       const text = `--as works only with a file, and ${quotePath(path)} is a folder: use ` +
         "ring put FOLDER/ --to NAME/";
       throw new ArgumentError(text);
     }
+    if (!search.all) await assertNoSecret({ path, name: prefix, parts }, search);
     const folder = path.replace(/(.)\/+$/, "$1");
-    const scope = search.all ? "all" : "site";
-    const selection = await Selection.read(folder, { prefix, scope, secrets: search.secrets });
-    await search.listed.add(folder, prefix);
+    const selection = await Selection.read(folder, {
+      ...search.access,
+      prefix,
+      scope: search.all ? "all" : "site",
+      isClosed: (name) => search.audienceOf(name) === "nobody",
+      hasRepositories: search.hasRepositories,
+    });
+    if (!search.all) search.audiences.push(...await search.destination.findAudiences(prefix));
+    search.audienceOf = audienceRuleOf(search);
+    await addListed({ folder, prefix }, search);
     return await addFolder({ folder, prefix, selection }, search);
   }
   if (!info.isFile) throw cannotPut(path, "it is neither a file nor a folder");
-  if (new SecretFiles(search.secrets).has(info)) {
+  if (new SecretFiles(search.access.secrets).has(info)) {
     throw cannotPut(path, "it contains credentials that give access to the ring");
   }
   const name = given ?? top + basename(path);
@@ -245,12 +305,47 @@ async function addPath(
     if (reason === undefined) throw new LocalError(invalid);
     return void search.excluded.push({ name, reason });
   }
-  const { confidential } = readConfidential(path, info.size);
-  if (confidential !== undefined && !search.all) {
-    throw cannotPut(path, `it contains ${confidential}; ${allHint}`);
-  }
+  const content = readConfidential(path, info.size);
+  if (!search.all) await assertNoSecret({ path, name, parts, ...content }, search);
   await search.listed.add(path, name);
   search.files.push({ path, name, size: info.size, isOwnerOnly: isOwnerOnly(info) });
+}
+
+/** The audiences after the upload: the passwords of its `_headers` may open a private folder. */
+function audienceRuleOf({ audiences, opened }: Search): Search["audienceOf"] {
+  const inRing = audienceRule(audiences);
+  return (name) => opened.some((place) => isWithin(name.normalize(), place)) ? "visitors" : inRing(name);
+}
+
+/** Notes it if the `_headers` of a local folder opens a private folder of the ring. */
+async function noteHeaders({ folder, prefix }: { folder: string; prefix: string }, search: Search): Promise<void> {
+  const [path, name] = [`${folder}/${headersName}`, prefix + headersName];
+  const places = readHeaders({ path, name, size: ifFound(() => Deno.lstatSync(path))?.size ?? 0 })?.passwordPlaces ??
+    [];
+  if (places.length === 0 || !await search.destination.obeysPasswords(name)) return;
+  search.opened.push(...places.map((place) => prefix.normalize() + place));
+}
+
+/** Adds the private lists of a folder. Their places have no visitors, even if the ring does not know that yet. */
+async function addListed({ folder, prefix }: { folder: string; prefix: string }, search: Search): Promise<void> {
+  const known = new Set(search.listed.places);
+  await search.listed.add(folder, prefix);
+  for (const place of search.all ? [] : search.listed.places.difference(known)) {
+    if (search.audienceOf(place) !== "visitors" || !await search.destination.isForEverybody(place)) continue;
+    search.audiences.push({ place, audience: "nobody" });
+    search.audienceOf = audienceRuleOf(search);
+  }
+}
+
+/** Leaves out a file or a folder. */
+function exclude(
+  { name, selection, reason }: Pick<UndecidedEntry, "name" | "selection" | "reason">,
+  search: Search,
+): void {
+  const audience = search.audienceOf(name);
+  if (audience === "visitors") return void search.excluded.push({ name, reason });
+  const isOwn = reason !== "ring" && selection.isForPrivate(name);
+  search.excluded.push({ name, reason, audience: isOwn ? audience : "nobody" });
 }
 
 /** Adds the files in a folder and its subfolders. */
@@ -264,10 +359,9 @@ async function addFolder(
   const entries = [...Deno.readDirSync(folder)];
   const names = entries.map(({ name }) => name);
   const reason = selection.reasonForFolder(prefix, names);
-  if (reason !== undefined) {
-    return void search.excluded.push({ name: prefix || `${basename(folder)}/`, reason });
-  }
-  if (names.includes(privateListName)) await search.listed.add(folder, prefix);
+  if (reason !== undefined) return exclude({ name: prefix || `${basename(folder)}/`, selection, reason }, search);
+  if (names.includes(headersName)) await noteHeaders({ folder, prefix }, search);
+  if (names.includes(privateListName)) await addListed({ folder, prefix }, search);
   entries.sort((a, b) => compareText(a.name, b.name));
   for (const entry of entries) {
     const path = folder === "/" ? `/${entry.name}` : `${folder}/${entry.name}`;
@@ -293,8 +387,7 @@ async function addEntry(found: FoundEntry, search: Search): Promise<void> {
     return;
   }
   if (reason !== undefined && !(isForNew && published?.names.has(name.normalize()))) {
-    search.excluded.push({ name, reason });
-    return;
+    return exclude({ name, selection, reason }, search);
   }
   try {
     if (!entry.isDirectory) return addFile(found, search);
@@ -302,7 +395,7 @@ async function addEntry(found: FoundEntry, search: Search): Promise<void> {
     const inside = reason === "packages" ? undefined : published;
     await addFolder({ folder: path, prefix: name, selection, published: inside }, search);
   } catch (cause) {
-    if (cause instanceof ArgumentError) throw cause;
+    if (cause instanceof ArgumentError || cause instanceof RingError) throw cause;
     const hasVanished = cause instanceof Deno.errors.NotFound && !entry.isSymlink && !name.includes("\ufffd");
     if (hasVanished) return void search.skipped.push(`Skipped ${quotePath(path)}: it was removed`);
     const error = localFailure(cause, `put ${quotePath(path)}`);
@@ -331,7 +424,7 @@ function addFile({ path, name, entry: { isSymlink }, selection }: FoundEntry, se
   const info = ifFound(() => Deno.statSync(path));
   if (info?.isFile) {
     const { reason, sha256, bytes } = examine({ path, name, selection }, { info, search });
-    if (reason !== undefined) return void search.excluded.push({ name, reason });
+    if (reason !== undefined) return exclude({ name, selection, reason }, search);
     const invalid = nameError(name);
     if (invalid !== undefined) throw new LocalError(invalid);
     const content = bytes && search.keptBytes < keptBytesMax ? smallContentOf(bytes, info) : undefined;

@@ -12,6 +12,7 @@ import { SiteHeaders } from "../../files/site/site_headers.ts";
 import {
   type ExclusionReason,
   exclusionReason,
+  hasGeneratedSecret,
   isConflictCopy,
   isForNewFiles,
   privateExclusionReason,
@@ -33,18 +34,32 @@ export type Reason = ExclusionReason | "ignored";
 /**
  * The files that take part, apart from those that give access to the ring:
  *
- * - `site`: those that belong on a web site.
+ * - `site`: those that belong on a web site. Names that no visitor or guest can read are judged as `private`.
  * - `private`: all of a person's files, also hidden ones and passwords, but no temporary files and no version control.
  * - `all`: every file, for `--all`.
  */
 export type Scope = "site" | "private" | "all";
 
 /** The settings of a {@linkcode Selection}. */
-export interface SelectionOptions {
+export interface SelectionOptions extends RingAccess {
   /** The folder of the ring that the files go to: empty, or with a slash at its end. */
   readonly prefix: string;
   readonly scope: Scope;
-  /** The paths of the files that give access to the ring. */
+  /** Whether no visitor or guest can read a name. By default, they can read all. */
+  readonly isClosed?: ((name: string) => boolean) | undefined;
+  /** Whether a `_headers` with passwords is left out at a closed name, as they would open its folder. */
+  readonly refusesPasswords?: (name: string) => boolean;
+  /** Whether closed names get the files of version control, too. */
+  readonly hasRepositories?: boolean | undefined;
+  /**
+   * Whether folders with the names of temporary files take part. A deploy leaves out `drafts~/`, which may be a backup.
+   */
+  readonly isMirror?: boolean;
+}
+
+/** The things that give access to the ring, and are never uploaded. */
+export interface RingAccess {
+  /** The paths of their files. */
   readonly secrets: readonly string[];
   /** The ring's secret. The scope `private` uploads files with other secrets, but none that contains this one. */
   readonly secret?: Secret | undefined;
@@ -52,20 +67,14 @@ export interface SelectionOptions {
    * For a computer, whose `secret` is only its password: the fingerprints of the ring's secret, as far as it has them.
    */
   readonly fingerprints?: readonly Fingerprint[] | undefined;
-  /**
-   * Whether folders with the names of temporary files take part. A deploy leaves out `drafts~/`, which may be a backup.
-   */
-  readonly isMirror?: boolean;
 }
 
 /** The rules for the files of one folder. */
 export class Selection {
   readonly #prefix: string;
   readonly #scope: Scope;
-  readonly #isMirror: boolean;
+  readonly #options: SelectionOptions;
   readonly #secrets: SecretFiles;
-  readonly #secret: Secret | undefined;
-  readonly #fingerprints: readonly Fingerprint[] | undefined;
   /**
    * The user's list, by the rules of `.gitignore`. Absent without rules: matching a name takes as long as finding a
    * file.
@@ -75,13 +84,8 @@ export class Selection {
   readonly #wantedLines: readonly string[];
 
   /** `lines` are those of `.ringignore`. */
-  constructor(
-    lines: readonly string[],
-    { prefix, scope, secrets, secret, fingerprints, isMirror = false }: SelectionOptions,
-  ) {
-    this.#isMirror = isMirror;
-    this.#secret = secret;
-    this.#fingerprints = fingerprints;
+  constructor(lines: readonly string[], options: SelectionOptions) {
+    const { prefix, scope, secrets } = this.#options = options;
     this.#prefix = prefix.normalize();
     this.#scope = scope;
     this.#secrets = new SecretFiles(secrets);
@@ -109,12 +113,18 @@ export class Selection {
     return this.isIgnored(name) ? "ignored" : this.#reasonForLastPart(name);
   }
 
+  /** Whether a name would take part if no visitor or guest could read it. */
+  isForPrivate(name: string): boolean {
+    return this.#reasonForLastPart(name, true) === undefined;
+  }
+
   /** Why a folder with these entries is left out. One entry can be enough for a reason. */
   reasonForFolder(name: string, entries: readonly string[]): ExclusionReason | undefined {
     if (isDataDirectory(entries)) return "ring";
     // Other folders may be called CVS too.
     const isCvs = entries.includes("Entries") && basename(name) === "CVS";
-    return isCvs && this.#scope !== "all" ? "versionControl" : undefined;
+    const isWanted = this.#scope === "all" || (this.#options.hasRepositories && this.#isPrivate(name));
+    return isCvs && !isWanted ? "versionControl" : undefined;
   }
 
   /** Why a file is left out under any name. */
@@ -130,20 +140,11 @@ export class Selection {
       readonly bytes?: Uint8Array;
     },
   ): ExclusionReason | undefined {
-    if (this.#scope === "private") {
-      // A string is quicker to search than a `Buffer`. Latin-1 has one character for each byte.
-      const content = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
-      if (this.#secret?.all.some((one) => content.includes(Buffer.from(one.reveal()).toString("latin1")))) {
-        return "ring";
-      }
-      if (this.#fingerprints?.some((one) => containsSecret(content, one))) return "ring";
-      // Without a fingerprint, any generated secret may be that of this ring.
-      if (this.#fingerprints?.length === 0 && /\bring\.[\w-]{43}(?![\w-])/.test(content)) return "ring";
-      // A person's files may include a web site: the passwords in its `_headers` would open that folder.
-      const isRule = isHeadersFile(name) && !this.isWanted(name);
-      return isRule && new SiteHeaders(decodeText(bytes)).hasPasswords ? "password" : undefined;
-    }
-    return confidential === undefined || this.isWanted(name) ? undefined : "key";
+    if (!this.#isPrivate(name)) return confidential === undefined || this.isWanted(name) ? undefined : "key";
+    if (hasRingSecret(bytes, this.#options)) return "ringSecret";
+    // A person's files may include a web site: the passwords in its `_headers` would open that folder.
+    const isRule = isHeadersFile(name) && !this.isWanted(name) && this.#options.refusesPasswords?.(name);
+    return isRule && new SiteHeaders(decodeText(bytes)).hasPasswords ? "password" : undefined;
   }
 
   /** Looks for the secret files again: an editor may have replaced them. */
@@ -182,12 +183,18 @@ export class Selection {
     return this.#list?.ignored.ignores(this.#pathOf(name)) === true;
   }
 
-  #reasonForLastPart(name: string): ExclusionReason | undefined {
-    const reasonOf = this.#scope === "private" ? privateExclusionReason : exclusionReason;
-    const reason = reasonOf(basename(name), { isLasting: this.#isMirror && name.endsWith("/") });
+  #isPrivate(name: string): boolean {
+    return this.#scope === "private" || (this.#scope === "site" && this.#options.isClosed?.(name) === true);
+  }
+
+  #reasonForLastPart(name: string, isPrivate = this.#isPrivate(name)): ExclusionReason | undefined {
+    const { isMirror = false, hasRepositories } = this.#options;
+    const reasonOf = isPrivate ? privateExclusionReason : exclusionReason;
+    const isLasting = (isMirror || isPrivate) && name.endsWith("/");
+    const reason = reasonOf(basename(name), { isLasting, hasRepositories });
     if (reason === undefined || !this.isWanted(name)) return reason;
     // A line such as `!*.html` is not meant for the losers of conflicts.
-    const isLoser = this.#scope === "site" && isConflictCopy(basename(name));
+    const isLoser = this.#scope === "site" && !isPrivate && isConflictCopy(basename(name));
     return isLoser && !this.#wantedLines.some(isConflictCopy) ? "conflict" : undefined;
   }
 
@@ -195,6 +202,17 @@ export class Selection {
   #pathOf(name: string): string {
     return name.normalize().slice(this.#prefix.length);
   }
+}
+
+/** Whether these bytes contain the secret of the ring, or the password of this client. */
+export function hasRingSecret(bytes: Uint8Array, { secret, fingerprints }: RingAccess): boolean {
+  // A string is quicker to search than a `Buffer`. Latin-1 has one character for each byte.
+  const content = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("latin1");
+  if (secret?.all.some((one) => content.includes(Buffer.from(one.reveal()).toString("latin1")))) return true;
+  if (fingerprints === undefined) return false;
+  return fingerprints.length === 0
+    ? hasGeneratedSecret(content)
+    : fingerprints.some((one) => containsSecret(content, one));
 }
 
 /** The files that give access to the ring. Their device and inode identify them under all names and links. */

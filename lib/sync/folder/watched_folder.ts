@@ -2,6 +2,7 @@
  * The folder of `ring sync --watch`: tells when it has changed, even if it is deleted and created again, or replaced by
  * another one. `folder_watcher.ts` has the events, and decides when all files are scanned.
  */
+import { audienceRule, type PlaceAudience } from "../../protocol/audiences.ts";
 import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import { realPath } from "../../runtime/system/files.ts";
@@ -33,7 +34,7 @@ interface Current {
   readonly watcher: FolderWatcher;
   /** The result of {@linkcode idOf}; `undefined` once the folder was deleted. */
   id: string | undefined;
-  /** The facts of the `.ringignore` that `selection` has read. */
+  /** The facts of the `.ringignore` that `selection` has read, and its audiences. */
   rules?: string;
   selection?: Selection;
   /** The facts of all files at the last scan or sync, by their paths. */
@@ -50,6 +51,8 @@ export class WatchedFolder implements Disposable {
   #changed = Promise.withResolvers<void>();
   /** Whether {@linkcode assertKeepsRules} has seen a `.ringignore`. */
   #hadRules = false;
+  /** The audiences at the last sync as JSON, and whether a path in the folder has none by them. */
+  #audiences = { text: "[]", isClosed: (_path: string) => false };
 
   private constructor(path: string, options: WatchedFolderOptions) {
     this.#path = path;
@@ -74,6 +77,13 @@ export class WatchedFolder implements Disposable {
   /** The time of the last change, by the monotonic clock. */
   get changedAt(): number {
     return this.#changedAt;
+  }
+
+  /** Notes the audiences in the ring's folder `prefix`. Without visitors and guests, more folders are watched. */
+  noteAudiences(audiences: readonly PlaceAudience[], prefix: string): void {
+    const audienceOf = audienceRule(audiences);
+    const text = JSON.stringify(audiences.some(({ audience }) => audience === "nobody") ? audiences : []);
+    this.#audiences = { text, isClosed: (path) => audienceOf(prefix + path) === "nobody" };
   }
 
   /** Whether a program is still writing the file with this path within the folder. */
@@ -177,11 +187,12 @@ export class WatchedFolder implements Disposable {
     const { watcher } = current;
     const { clock, scope } = this.#options;
     if (watcher.activity.handleTime(clock.now())) this.#noteChange();
-    const rules = factsOf(`${current.root}/${ignoreFileName}`);
+    const { text, isClosed } = this.#audiences;
+    const rules = `${factsOf(`${current.root}/${ignoreFileName}`)} ${text}`;
     if (rules !== current.rules) {
       current.rules = rules;
       try {
-        current.selection = await Selection.read(current.root, { prefix: "", scope, secrets: [] });
+        current.selection = await Selection.read(current.root, { prefix: "", scope, isClosed, secrets: [] });
       } catch (error) {
         // The sync reports it.
         if (!(error instanceof LocalError || error instanceof Deno.errors.PermissionDenied)) {

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { generateKeyPairSync, type KeyObject } from "node:crypto";
+import { confidentialIn } from "../../../lib/protocol/records/confidential.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { confidentialIn } from "../../../lib/sync/folder/excluded_files.ts";
 
 const { privateKey: curve, publicKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });
 const { privateKey: rsa } = generateKeyPairSync("rsa", { modulusLength: 2048 });

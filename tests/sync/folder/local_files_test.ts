@@ -196,9 +196,11 @@ testInDirectory("findLocalFiles() includes hidden files and packages that the ri
   const asked: string[] = [];
   const published = [".htaccess", ".data/b/.env", ".data/b/c", ".data/gone", "node_modules/old"];
   const { files, excluded } = await findLocalFiles([folder], {
-    findPublished: (files) => {
-      asked.push(...files.map(({ name }) => name));
-      return Promise.resolve(published);
+    destination: {
+      findPublished: (files) => {
+        asked.push(...files.map(({ name }) => name));
+        return Promise.resolve(published);
+      },
     },
   });
   assertEquals(asked, [".data/", ".htaccess", ".new/", ".nojekyll", "node_modules/"]);

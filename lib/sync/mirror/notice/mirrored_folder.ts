@@ -330,7 +330,9 @@ export class MirroredFolder implements Disposable {
   async #finish(search: Search): Promise<void> {
     await forEachInTurns(search.added, ([name, at]) => this.#changed.getOrInsert(name, at));
     this.#admitRenamed(search);
-    this.#options.notes.reportLeftOut(withoutReported(search.leftOut, this.#options));
+    const { notes, selection } = this.#options;
+    const groups = Map.groupBy(withoutReported(search.leftOut, this.#options), (name) => selection.isClosed(name));
+    for (const [areClosed, names] of groups) notes.reportLeftOut(names, { areClosed });
   }
 
   /** Finds the files and folders of the state below a folder that a search has not seen. */
@@ -365,7 +367,8 @@ export class MirroredFolder implements Disposable {
           const moved = place + parts.slice(index + 1).join("/");
           const [before, facts] = [state.findFile(name)?.facts, tree.findFacts(moved)];
           if (!before || !facts || sizeAndDate(before) !== sizeAndDate(facts)) continue;
-          if (tree.findFacts(name) !== undefined) continue;
+          // A closed folder has hidden files that were never meant for a site.
+          if (tree.findFacts(name) !== undefined || selection.isClosed(name)) continue;
           selection.admit(moved);
           this.#changed.set(moved, at);
           if (leftOut.includes(place)) leftOut.splice(leftOut.indexOf(place), 1);

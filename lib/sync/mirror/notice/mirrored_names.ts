@@ -3,12 +3,13 @@
  * single files, so this remembers the reasons of their folders.
  */
 import { basename, dirname } from "node:path";
+import { confidentialIn } from "../../../protocol/records/confidential.ts";
 import { type ExclusionReason, isForNewFiles } from "../../../protocol/records/excluded_names.ts";
 import { foldersAbove, foldersOf, foldersOfAll, isWithin, parentOf } from "../../../protocol/records/name.ts";
 import { databaseOf, isLog } from "../../../protocol/records/sqlite_files.ts";
 import { Turns } from "../../../runtime/turn.ts";
 import { ifFound } from "../../../storage/system/data_directory.ts";
-import { confidentialIn, ignoreFileName, readConfidential } from "../../folder/excluded_files.ts";
+import { ignoreFileName, readConfidential } from "../../folder/excluded_files.ts";
 import { ListedPlaces, privateListName } from "../../folder/private_list.ts";
 import { readIgnoreFile, type Reason, Selection, type SelectionOptions } from "../../folder/selection.ts";
 import { exists } from "../../folder/write_file.ts";
@@ -36,6 +37,8 @@ export class MirroredNames {
   #selection: Selection | undefined;
   #version = "";
   #ignored: string;
+  /** The audiences that the selection has, and its test for closed names. */
+  #audiences: { readonly text: string; readonly isClosed?: SelectionOptions["isClosed"] } = { text: "" };
   /** The folders that are left out because of an entry, such as those with the data of ring servers. */
   readonly #marked = new Map<string, ExclusionReason>();
   /** The folders that are mirrors themselves. */
@@ -50,7 +53,13 @@ export class MirroredNames {
   readonly #folders = new Map<string, Reason | undefined>();
 
   constructor({ tree, state, ring, notes, ...options }: MirroredNamesOptions) {
-    this.#options = { ...options, prefix: "", isMirror: true };
+    this.#options = {
+      ...options,
+      prefix: "",
+      isMirror: true,
+      isClosed: (name) => this.isClosed(name),
+      refusesPasswords: (name) => ring.audiences.obeysPasswords(name),
+    };
     this.#tree = tree;
     this.#state = state;
     this.#ring = ring;
@@ -61,6 +70,16 @@ export class MirroredNames {
   /** The lines of `.ringignore` that count, as one text. */
   get ignored(): string {
     return this.#ignored;
+  }
+
+  /** The audiences that count, as a text. Other files take part when it changes, but none is doubted. */
+  get audiences(): string {
+    return this.#audiences.text;
+  }
+
+  /** Whether a mirror that is not private judges a name as a private one does. */
+  isClosed(name: string): boolean {
+    return this.#audiences.isClosed?.(name) === true;
   }
 
   /** A text that changes when other files may take part. */
@@ -77,6 +96,8 @@ export class MirroredNames {
    */
   async refresh(): Promise<void> {
     this.#folders.clear();
+    const { audiences } = this.#ring;
+    if (audiences.text !== this.audiences) this.#audiences = { text: audiences.text, isClosed: audiences.closedRule() };
     for (const name of this.#admitted) {
       if (this.#state.findFile(name) || !this.#tree.findFacts(name)) this.#admitted.delete(name);
     }

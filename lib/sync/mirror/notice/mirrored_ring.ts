@@ -27,6 +27,7 @@ import { type Entry, isExecutable, seriesOf } from "../plan.ts";
 import type { Notes } from "../report/notes.ts";
 import { checkRing, type RingCheck, serversOf } from "../start/known_servers.ts";
 import type { Alarm } from "../wait/alarm.ts";
+import { MirroredAudiences } from "./mirrored_audiences.ts";
 
 /** The pause before another try to reach a server, in milliseconds: the first, and the longest. */
 const retryMsMin = 500;
@@ -40,6 +41,7 @@ const trustedMs = 1000;
 
 /** The parts and settings of a {@linkcode MirroredRing}. */
 export interface MirroredRingOptions extends Omit<RingCheck, "status"> {
+  readonly isPrivate: boolean;
   readonly alarm: Alarm;
   readonly clock: Clock;
   readonly notes: Notes;
@@ -55,6 +57,7 @@ export class MirroredRing {
   readonly changed: ReadonlyMap<string, FileRecord> = this.#changed;
   /** The newest markers that differ from the state, by the names of their folders. */
   readonly markers: ReadonlyMap<string, Marker> = this.#markers;
+  readonly audiences: MirroredAudiences;
   /** The ID of the last command with which this mirror has carried files (`whole_moves.ts`); empty if there is none. */
   lastCarrier = "";
   /** The names that the ring has lost, until {@linkcode takeLost}. */
@@ -90,7 +93,9 @@ export class MirroredRing {
   #interruption = new AbortController();
 
   /** `prefix` is the folder of the ring: empty for all files, or ends in a slash. */
-  constructor(remote: Remote, { path, prefix, state, alarm, clock, notes, acceptsNewRing }: MirroredRingOptions) {
+  constructor(remote: Remote, options: MirroredRingOptions) {
+    const { path, prefix, state, alarm, clock, notes, acceptsNewRing } = options;
+    this.audiences = new MirroredAudiences(options, options);
     this.#remote = remote;
     this.#path = path;
     this.#servers = state.fact("servers");
@@ -289,6 +294,7 @@ export class MirroredRing {
               const [status, hasOtherServers] = [await client.status(), answer.listChanges !== listChanges];
               ({ listChanges } = answer);
               this.#noteServers(client, status);
+              if (this.audiences.isDue && await this.audiences.ask(client)) this.#alarm.ring();
               // The feed does not report the repair of a content, nor the dismissal of a lack without names.
               const mayHaveEnded = hasOtherServers || (this.#isPartial && !status.isPartial);
               if (this.#lacking.size > 0 && mayHaveEnded) await this.compare(client);
@@ -331,6 +337,7 @@ export class MirroredRing {
     this.#noteServers(client, status, { dryRun });
     this.#acceptsNewRing = false;
     this.#mounts = mounts;
+    await this.audiences.ask(client);
     // The digest alone does not prove it: it returns to an earlier value if a file was added, deleted, and its
     // tombstone dropped.
     const isKnown = digest === this.#state.fact("digest") && this.#changed.size + this.#lacking.size === 0;

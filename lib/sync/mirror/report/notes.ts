@@ -30,6 +30,9 @@ export interface LeftOut {
   readonly reason: Reason;
 }
 
+/** The reason for the files that a private folder does not get, apart from temporary ones. */
+const privateReason = " of version control";
+
 /** Prints on stderr what a mirror cannot do, and collects the events for its report. */
 export class Notes {
   readonly #report: Report;
@@ -44,7 +47,7 @@ export class Notes {
 
   constructor(report: Report, { isPrivate, clock }: { readonly isPrivate: boolean; readonly clock: Clock }) {
     this.#clock = clock;
-    this.#reason = isPrivate ? " of version control" : ", not meant for the web";
+    this.#reason = isPrivate ? privateReason : ", not meant for the web";
     this.#report = report;
   }
 
@@ -94,8 +97,8 @@ export class Notes {
   }
 
   /** Prints the names of files and folders that take no part, each of them once. Those of folders end in a slash. */
-  reportLeftOut(names: readonly string[]): void {
-    this.#reportOnce(names, (count) => `Left out ${count}${this.#reason}`, adviceFor);
+  reportLeftOut(names: readonly string[], { areClosed = false } = {}): void {
+    this.#reportOnce(names, (count) => `Left out ${count}${areClosed ? privateReason : this.#reason}`, adviceFor);
   }
 
   /** Prints the names of links, pipes and devices, each of them once. */

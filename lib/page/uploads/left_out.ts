@@ -1,0 +1,77 @@
+/** Leaves files of a chosen folder out of an upload, by who can read their names in the ring, as `ring put` does. */
+import { type Audience, audienceRule, type PlaceAudience } from "../../protocol/audiences.ts";
+import { exclusionReason, hasGeneratedSecret, privateExclusionReason } from "../../protocol/records/excluded_names.ts";
+import { folderAbove, isHeadersFile } from "../../protocol/records/name.ts";
+import type { NamedFile } from "./dropped.ts";
+
+/** The largest file that is searched for the secret of a ring, in bytes. */
+const searchedBytesMax = 1024 * 1024;
+
+/** The files that an upload leaves out. */
+export interface LeftOut {
+  readonly files: readonly NamedFile[];
+  /** The outermost file or folder of each, by its name in the ring. */
+  readonly places: readonly string[];
+  /** The sentence before these names. */
+  readonly title: string;
+  /** Whether a system or an editor has made all of them, so that nobody misses them. */
+  readonly isLitter: boolean;
+}
+
+const titles: Readonly<Record<Audience, string>> = {
+  visitors: "Left out, as visitors could read them",
+  guests: "Left out, as the guests of a share link could read them",
+  unknown: "Left out, as others may be able to read them",
+  nobody: "Left out, as they are temporary, or have the secret of a ring",
+};
+
+/** Whether the audiences may matter for these files. */
+export function hasExcluded(files: readonly NamedFile[]): boolean {
+  return files.some((file) => findExcluded(file, () => "visitors") !== undefined);
+}
+
+/**
+ * Divides files into those to upload, and the others. A file that was chosen by itself is wanted.
+ *
+ * @param options `obeysPasswords` tells whether a `_headers` with this name could let visitors in
+ */
+export async function chooseFiles(
+  files: readonly NamedFile[],
+  { audiences, obeysPasswords }: { audiences: readonly PlaceAudience[]; obeysPasswords: (name: string) => boolean },
+): Promise<{ wanted: NamedFile[]; leftOut: LeftOut | undefined }> {
+  const ruled = files.filter(({ name }) => isHeadersFile(name) && obeysPasswords(name));
+  const inRing = audienceRule(audiences);
+  const audienceOf = (name: string) =>
+    ruled.some((rules) => name.startsWith(folderAbove(rules.name))) ? "visitors" : inRing(name);
+  const [wanted, left, places]: [NamedFile[], NamedFile[], Set<string>] = [[], [], new Set()];
+  for (const file of files) {
+    const place = findExcluded(file, audienceOf) ?? (await hasSecret(file) ? file.name : undefined);
+    (place === undefined ? wanted : left).push(file);
+    if (place !== undefined) places.add(place);
+  }
+  if (left.length === 0) return { wanted, leftOut: undefined };
+  const missed = [...places].filter((place) => exclusionReason(place.split("/").findLast(Boolean) ?? "") !== "system");
+  const audience = missed.map(audienceOf).find((audience) => audience !== "nobody") ?? "nobody";
+  const title = missed.length === 0 ? "Left out files of the system" : titles[audience];
+  return { wanted, leftOut: { files: left, places: [...places], title, isLitter: missed.length === 0 } };
+}
+
+/** The outermost part of a name that is left out. */
+function findExcluded({ name, depth = 0 }: NamedFile, audienceOf: (name: string) => Audience): string | undefined {
+  const parts = name.split("/");
+  const isClosed = audienceOf(name) === "nobody";
+  const index = parts.findIndex((part, index) =>
+    index >= parts.length - depth &&
+    (isClosed
+        ? privateExclusionReason(part, { isLasting: index < parts.length - 1, hasRepositories: true })
+        : exclusionReason(part)) !== undefined
+  );
+  return index < 0 ? undefined : parts.slice(0, index + 1).join("/") + (index < parts.length - 1 ? "/" : "");
+}
+
+/** Whether a file that only a private folder gets, such as `.env`, has the secret of a ring. */
+async function hasSecret(named: NamedFile): Promise<boolean> {
+  if (named.file.size > searchedBytesMax || !hasExcluded([named])) return false;
+  // The upload reports a file that cannot be read.
+  return hasGeneratedSecret(await named.file.text().catch(() => ""));
+}
