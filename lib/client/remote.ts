@@ -239,7 +239,8 @@ export class Remote {
     const addresses = standInsOf(status);
     this.#lacksStandIn = needsStandIn(status) && addresses.length === 0;
     if (addresses.length === 0) return;
-    const lack = `${localAddressOf(status.address)} ${status.readOnly ? "is full and lacks files" : "is catching up"}`;
+    const state = status.readOnly ? "is full and lacks files" : "is catching up";
+    const lack = `${localAddressOf(status.address)} ${needsStandIn(status) ? state : "has evicted older versions"}`;
     try {
       const address = await this.#findAnswering(addresses, status.members);
       this.remark(`${lack}, using ${localAddressOf(address)}`);

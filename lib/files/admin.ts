@@ -14,6 +14,7 @@ import type {
 } from "../protocol/requests.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { Stamp } from "../ring/stamp.ts";
+import type { ProtectedPlace } from "../storage/versions/version_choice.ts";
 import type { Computers } from "./access/computers.ts";
 import type { RingPrivacy } from "./access/ring_privacy.ts";
 import type { Files, Refused } from "./backend.ts";
@@ -56,6 +57,8 @@ export interface Admin {
   relink(key: FileRecord, place: string): Promise<void>;
   /** Purges deleted files (`trash/empty_trash.ts`). */
   emptyTrash(ask: EmptyRequest): Promise<EmptyAnswer | ErrorAnswer>;
+  /** The places of the last copies that this server protects, the largest first. */
+  listProtected(): readonly ProtectedPlace[];
   /** Opens the preview whose list has this hash, or returns why it cannot be opened. */
   openPreview(list: string): Promise<Preview | Refused>;
   /** The previews on this server's disk that are not published, the newest first. */

@@ -34,11 +34,12 @@ type Content = Pick<FileRecord, "size" | "sha256" | "contentType">;
 export interface Replies {
   "access": { folder: string; withPrivateFlag?: readonly string[] };
   "access.json": AccessList;
+  "audiences.json": { audiences: readonly PlaceAudience[] };
+  "protected.json": Maybe<{ largest: { place: string; bytes: number; areDeleted: boolean; upTo: string } }>;
   "deleted.json": Part<Record<"files" | "others", readonly Deleted[]>> & Maybe<{ earlier: string }>;
   "empty": Part<{ purged: number; skipped: readonly string[] }>;
   "end-login": { id: string };
   "extend": { name: string; until: number | undefined };
-  "audiences.json": { audiences: readonly PlaceAudience[] };
   "files.json": Part<{ files: readonly Omit<FolderEntry, "type">[] }>;
   /** Also that of `at/TIME/FOLDER/`, which has the `earlier` name of a renamed folder. */
   "folder.json": Part<

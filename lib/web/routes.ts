@@ -128,6 +128,7 @@ export const routes: readonly Route[] = [
   { path: "_ring/versions.json", ...forWriters, forKeys: true, handle: past(replyWithVersions) },
   { path: "_ring/deleted.json", ...forWriters, forKeys: (key) => !key.isLink, handle: past(replyWithDeleted) },
   { path: atFolder, isFolder: true, ...forWriters, forKeys: true, handle: past(replyAtTime) },
+  { path: "_ring/protected.json", ...forWriters, right: "secret", handle: (routes) => routes.listProtected() },
   { path: "_ring/previews.json", ...forWriters, handle: ({ parts }) => parts.previews.list() },
   { path: "_ring/shares.json", ...forWriters, handle: (routes, call) => routes.listShares(call) },
   { path: "_ring/mirrors.json", ...forWriters, handle: (routes, call) => routes.listMirrors(call) },

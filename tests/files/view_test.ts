@@ -14,6 +14,7 @@ import { FakeBackend } from "../web/fake_backend.ts";
 const adminMembers: Record<keyof Admin, true> = {
   relink: true,
   emptyTrash: true,
+  listProtected: true,
   openPreview: true,
   listPreviews: true,
   publish: true,

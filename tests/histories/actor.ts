@@ -54,6 +54,8 @@ export interface Result {
   readonly unserved?: readonly string[];
   /** The files of a new ring that a deploy has opened, and the harmless deploys that were refused. */
   readonly lostPasswords?: readonly string[];
+  /** The files that an upload has left out without need or in silence, and the secrets that others can read. */
+  readonly wrongExclusions?: readonly string[];
   /** The lists and reads that pass a part off as the whole, and those that are refused without need. */
   readonly partialLists?: readonly string[];
   /** The findings at a server that lacks private files, with their rules. */

@@ -58,7 +58,7 @@ const aboutRefusals = {
     "A deploy is refused if it would publish a private file or folder that you have renamed on your disk.",
   beforePublic: "No undo or restore publishes a version from before `ring public`.",
   laterDeploy: "If a later deploy has changed any file of that folder, the undo changes nothing",
-  lostPast: "A deleted file stays for 30 days, unless you purge it, or new files need its disk space.",
+  lostPast: "A server evicts older versions to make space for new files.",
   beforeSite:
     "`ring undo` and `ring restore --at` do not revert the move, and a whole backup from before it can be restored only into a ring without a site folder.",
 } as const;

@@ -77,7 +77,7 @@ export const rules = {
   /** Older versions make room first; then deleted files and the newest version of each file, the oldest first. */
   room: ({ result }: Evidence) => result.wrongDrops ?? [],
 
-  /** A recent last copy can come back, or a problem has reported it. With `--keep-at-least`, it can come back. */
+  /** A recent last copy can come back. With `--keep-at-least 0`, a problem may have reported its loss instead. */
   lastCopy: ({ result }: Evidence) => result.silentLosses ?? [],
 
   /** Each listed version comes back, and none takes the place of a dropped one (`listed_versions.ts`). */
@@ -165,6 +165,9 @@ export const rules = {
 
   /** No write opens what has a password, unless `_headers` says so. */
   passwords: ({ lostPasswords, result }: Evidence) => [...lostPasswords, ...result.lostPasswords ?? []],
+
+  /** An upload leaves out no file of the user's in silence, unless it is a deploy. No secret gains a reader by it. */
+  leftOut: ({ result }: Evidence) => result.wrongExclusions ?? [],
 
   /** A script needs `--yes` to publish a file from the trash, and none to leave a ring in which another server runs. */
   *consent({ result: { command, isOk, neededYes }, intent, setup, before, after }: Evidence) {

@@ -194,6 +194,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "openedFirewall", openTo: "all", second: "runs", isTold: false },
   { do: "movedSite", rule: "/*:", file: "_worker.js/index.js" },
   { do: "slippedDeploy", change: "rename" },
+  { do: "storedArchive", command: "put", readers: "nobody", next: "move" },
   { do: "protectedPhotos", rooms: [12, 12], passes: 2, second: "stays" },
   { do: "restoredDatabase", backed: ["x.db"], changed: ["x.db-wal"] },
   { do: "endSite" },

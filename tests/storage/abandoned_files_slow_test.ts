@@ -6,6 +6,7 @@ import { type FileRecord, stagingFolder } from "../../lib/ring/file_record.ts";
 import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { claimedMs, StagingNeeds } from "../../lib/storage/space/staging_needs.ts";
 import { StoreFullError } from "../../lib/storage/store.ts";
+import type { VersionOptions } from "../../lib/storage/versions/version_rules.ts";
 import { changeOf } from "./change_suite.ts";
 import { nextStamp, put, remove } from "./deltas/large_versions.ts";
 import { testInDirectory, visit } from "./in_directory.ts";
@@ -39,7 +40,11 @@ interface Scene {
   readonly kept: () => readonly [number, boolean];
 }
 
-function testOnFullDisk(name: string, test: (scene: Scene) => void | Promise<void>): void {
+function testOnFullDisk(
+  name: string,
+  test: (scene: Scene) => void | Promise<void>,
+  versions: VersionOptions = {},
+): void {
   testInDirectory(name, (directory) =>
     visit(directory, async (store) => {
       const previews = {
@@ -58,7 +63,7 @@ function testOnFullDisk(name: string, test: (scene: Scene) => void | Promise<voi
       const hasPhoto = () => store.versions({ name: "photo", limit: 1 }).length > 0;
       const kept = () => [films.filter(({ sha256 }) => store.hasBody(sha256)).length, hasPhoto()] as const;
       await test({ store, disk, previews, photo, films, kept });
-    }));
+    }, versions));
 }
 
 async function send(store: DiskStore, bytes: number): Promise<void> {
@@ -70,13 +75,12 @@ async function send(store: DiskStore, bytes: number): Promise<void> {
 for (const keepAtLeastMs of [0, 86_400_000]) {
   const flag = `${keepAtLeastMs === 0 ? "without" : "with"} --keep-at-least`;
   testOnFullDisk(`abandoned files are free room, and only the needed ones go, ${flag}`, async ({ store, kept }) => {
-    store.protection.ms = keepAtLeastMs;
     assert((store.bytesLeft ?? 0) > 3.5 * size);
     await assertRejects(() => send(store, 6 * size), StoreFullError);
     assertEquals(kept(), [4, true]);
     await send(store, 1.5 * size);
     assertEquals(kept(), [2, true]);
-  });
+  }, { keepAtLeastMs });
 }
 
 testOnFullDisk("a repeated command keeps the files that it has taken over", async ({ store, films, kept }) => {

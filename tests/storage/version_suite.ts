@@ -346,11 +346,10 @@ export function testVersions(testWithStore: StoreTest): void {
   });
 
   for (
-    const { what, keepDays = 30, name = "dump", flagFrom = 0, refused = [3, 4, 5, 6, 7] } of [
+    const { what, keepDays = 30, name = "dump" } of [
       { what: "a nightly dump" },
       { what: "a dump that is renamed into place", name: "dump.tmp" },
       { what: "a dump whose first copy expires", keepDays: 7 },
-      { what: "a dump that is older than the flag", flagFrom: 10, refused: [] },
     ]
   ) {
     let date = now;
@@ -358,15 +357,17 @@ export function testVersions(testWithStore: StoreTest): void {
       const [files, nights] = [new Writer(store, now), [] as number[]];
       for (let night = 0; night < 45; night++) {
         files.skipTo(date = now + night * (dayMs + 100));
-        store.protection.ms = night < flagFrom ? 0 : 7 * dayMs;
         files.put("other", 0);
         const size = 32_000 + 10 * night;
         if (store.lacksSpaceFor(name, size) !== undefined) nights.push(night);
         else if (name === "dump") files.put(name, size);
         else move(files, { record: files.put(name, size), to: "dump" });
       }
-      assertEquals([nights, store.removals.lastCopies], [refused, undefined]);
-    }, { ...protecting, versions: { date: () => date, now: () => date, evenMs: 0, keepMs: keepDays * dayMs } });
+      assertEquals([nights, store.removals.lastCopies], [[3, 4, 5, 6, 7], undefined]);
+    }, {
+      ...protecting,
+      versions: { ...protecting.versions, date: () => date, now: () => date, evenMs: 0, keepMs: keepDays * dayMs },
+    });
   }
 
   testWithQuota("reports no loss for the content that a restore has replaced", (store, files) => {

@@ -40,6 +40,7 @@ export const purgeCommand: Command<PurgeOptions> = {
   ring purge .env                a leaked key
   ring purge films/              all files that the folder has, or has had
   ring purge films/ --deleted    only its deleted files: this frees disk space
+  ring purge films/ --older      only the older versions of its files
 
 This cannot be undone. Servers that are switched off delete the file when they return.
 Copies outside the ring remain: downloads, caches, backups, and for 30 days
@@ -50,16 +51,23 @@ or a key, change it.
     name: "deleted",
     synonyms: ["trash", "bin"],
     help: "empty the trash: purge only deleted files; needs all servers",
+  }, {
+    name: "older",
+    synonyms: ["versions"],
+    help: "purge only older versions; needs all servers",
+    excludes: ["deleted"],
   }],
   read: (given) => ({
     name: readNames(given.argument)[0] ?? "",
     yes: given.has("yes"),
     dryRun: given.has("dry-run"),
     ...(given.has("deleted") && { deleted: true }),
+    ...(given.has("older") && { older: true }),
   }),
   async run(context, options) {
     await context.useStandIn();
     if (options.deleted) return await (await import("../trash/purge_deleted.ts")).purgeDeleted(context, options);
+    if (options.older) return await (await import("../trash/purge_deleted.ts")).purgeOlder(context, options);
     return await purge(context, options);
   },
 };
@@ -70,6 +78,7 @@ export type PurgeOptions = {
   readonly yes: boolean;
   readonly dryRun?: boolean;
   readonly deleted?: boolean;
+  readonly older?: boolean;
 };
 
 /** Purges a file. Asks before it purges a folder, or a name that has had several files. */

@@ -1,8 +1,11 @@
-/** `ring purge --deleted`: purges deleted files, and never deletes one (`lib/files/trash/empty_trash.ts`). */
+/** `ring purge --deleted` and `--older`, which never delete a file (`lib/files/trash/empty_trash.ts`). */
 import type { EmptyOptions } from "../../client/trash.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
+import { RingError } from "../../client/ring_error.ts";
+import { isFolderName } from "../../protocol/records/name.ts";
 import { type PurgedName, sizesOfPurged } from "../../protocol/wire/trash_messages.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
+import { hasFiles } from "../../sync/ring_files.ts";
 import { namesText } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { confirmDeletion } from "../files/delete.ts";
@@ -52,6 +55,36 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
   return { json: { name, ...(dryRun && { dryRun }), files, skipped, others: left.map(deletedJson) } };
 }
 
+/** Purges the older versions of a file, or of all files in a folder. */
+export async function purgeOlder(context: CommandContext, { name, yes, dryRun }: PurgeOptions): Promise<Outcome> {
+  context.beginCommand(`purge ${name} --older`);
+  const isFolder = isFolderName(name) || await context.ask((client) => hasFiles(client, `${name}/`));
+  const prefix = name === "/" ? "" : isFolder ? name.replace(/\/?$/, "/") : name;
+  const describe = (purged: readonly PurgedName[]) => {
+    const sizes = purged.flatMap(sizesOfPurged);
+    return `${countText(sizes.length, "older version")} (${sizeText(sizes.reduce((sum, size) => sum + size, 0))})`;
+  };
+  let result = await emptyAll(context, { prefix, older: true, totalFiles: Infinity });
+  // Files that are replaced during the question keep their versions.
+  const upTo = result.purged.map(({ stamp }) => stamp).sort().at(-1);
+  if (upTo !== undefined && !dryRun) {
+    const names = namesText(result.purged.map(({ name }) => name));
+    if (!yes) {
+      confirmDeletion(
+        `${describe(result.purged)} of ${countText(result.purged.length, "file")}${names}, permanently`,
+        "purged",
+      );
+    }
+    result = await emptyAll(context, { prefix, older: true, upTo, totalFiles: result.purged.length });
+    await noteLastCommand(context, `purge ${name} --older`);
+  }
+  const { purged, skipped } = result;
+  for (const file of purged) context.print(`${dryRun ? "would purge" : "purged"} ${describe([file])} of ${file.name}`);
+  context.print(`${describe(purged)} ${dryRun ? "to purge" : "purged"}`);
+  if (skipped.length > 0) context.warn(`Not purged, as the names are too long${namesText(skipped)}`);
+  return { json: { name, ...(dryRun && { dryRun }), files: purged.map(({ stamp: _, ...file }) => file), skipped } };
+}
+
 function countDeleted(count: number): string {
   return countText(count, "deleted file");
 }
@@ -65,6 +98,10 @@ async function emptyAll(
   const progress = context.progress(options.upTo === undefined ? "find" : "purge", { totalBytes: 0, totalFiles });
   await context.askPast(async (client) => {
     for await (const page of client.emptyBin(options)) {
+      // Such a server has ignored the field. The first request has no `upTo`, so it has purged nothing.
+      if (options.older && !page.older) {
+        throw new RingError("failed", "Cannot purge older versions: upgrade the server first");
+      }
       for (const file of page.purged) assertFewEnough(purged.set(file.name, file).size);
       for (const name of page.skipped) assertFewEnough(skipped.add(name).size);
       progress.add(0, page.purged.length);

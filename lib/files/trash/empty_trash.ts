@@ -1,5 +1,5 @@
 /**
- * Empties the trash: purges deleted files, and no others.
+ * Empties the trash: purges deleted files, and no others. With `older`, it purges only older versions.
  *
  * It writes only marks, and each names the tombstone before which it purges. So a file that appears meanwhile stays,
  * and gets versions like any other.
@@ -39,8 +39,9 @@ export async function emptyTrash(
   const planned: Purge[] = [];
   const turns = new Turns();
   for (const name of page.names) {
-    const purge = await planPurge(backend.past, { ...request, name });
-    planned.push({ ...purge, purged: await Promise.all(purge.purged.map((one) => withOthers(backend.past, one))) });
+    const purge = await (request.older ? planOlder : planPurge)(backend.past, { ...request, name });
+    const withAll = (one: PurgedName) => request.older ? one : withOthers(backend.past, one);
+    planned.push({ ...purge, purged: await Promise.all(purge.purged.map(withAll)) });
     await turns.share();
   }
   const purges = pageOf(planned);
@@ -51,6 +52,7 @@ export async function emptyTrash(
       const { status, error = "The ring has not confirmed the purge; try again" } = await markPurged(backend, {
         name,
         before: stamp,
+        keepsContent: request.older,
       });
       if (status >= 400) failure = { type: "ERROR", status, error };
     }
@@ -62,7 +64,21 @@ export async function emptyTrash(
     purged: purges.flatMap(({ purged }) => purged),
     skipped: purges.flatMap(({ skipped }) => skipped),
     ...(next !== undefined && { next }),
+    ...(request.older && { older: true }),
   };
+}
+
+/** The purge of all that is older than the last content of a name. `size` and `otherSizes` are those of the versions. */
+function planOlder(past: WithTrash, { name, upTo = stampLast }: EmptyRequest & { name: string }): Purge {
+  const [last, ...older] = past.versions(name).filter(({ deleted }) => !deleted);
+  const contents = new Map(
+    older.filter(({ sha256 }) => sha256 !== last?.sha256).map(({ sha256, size }) => [sha256, size]),
+  );
+  const [size, ...otherSizes] = contents.values();
+  if (last === undefined || size === undefined || last.stamp > upTo) return { name, purged: [], skipped: [] };
+  return isTooLong(name)
+    ? { name, purged: [], skipped: [name] }
+    : { name, purged: [{ name, stamp: last.stamp, size, ...(otherSizes.length > 0 && { otherSizes }) }], skipped: [] };
 }
 
 async function planPurge(
@@ -121,5 +137,9 @@ function addFile({ purged, skipped }: Purge, { past, file }: { past: WithTrash; 
 }
 
 function mayPurge(past: WithTrash, name: string): boolean {
-  return !nameForms(name).some((form) => isLongerThan(purgedFolder + form, nameBytesMax)) && !holdsLivePast(past, name);
+  return !isTooLong(name) && !holdsLivePast(past, name);
+}
+
+function isTooLong(name: string): boolean {
+  return nameForms(name).some((form) => isLongerThan(purgedFolder + form, nameBytesMax));
 }

@@ -1,5 +1,5 @@
 /** Answers the requests about the older versions of one file: to read one, to restore one, and to purge all. */
-import { withFacts } from "../../protocol/records/facts.ts";
+import { type Facts, withFacts } from "../../protocol/records/facts.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
 import type { FileAnswer, HistoryRequest } from "../../protocol/requests.ts";
 import { describeFile, type FileRecord, nameBytesMax, purgedFolder } from "../../ring/file_record.ts";
@@ -115,9 +115,11 @@ export async function purgeFile(
 /** Marks a name as purged, in all its Unicode forms. With `before`, only its older records are purged. */
 export async function markPurged(
   backend: Files,
-  { name: item, before }: { readonly name: string; readonly before?: Stamp },
+  { name: item, before, keepsContent }:
+    & { readonly name: string; readonly before?: Stamp }
+    & Pick<Facts, "keepsContent">,
 ): Promise<FileAnswer> {
-  const facts = before === undefined ? {} : { more: withFacts(undefined, { purgesBefore: before }) };
+  const facts = before === undefined ? {} : { more: withFacts(undefined, { purgesBefore: before, keepsContent }) };
   let answer: FileAnswer = { type: "PUT", item, status: 200 };
   for (const form of nameForms(item)) {
     const mark = { name: purgedFolder + form, size: 0 };

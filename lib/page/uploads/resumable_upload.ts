@@ -29,7 +29,7 @@ export type Outcome = { type: "stored"; copies: number; name?: string | undefine
   type: "equal";
 } | {
   type: "taken";
-} | { type: "failed"; reason: string };
+} | { type: "failed"; reason: string; status?: number | undefined };
 
 interface UploadOptions {
   route: Route;
@@ -139,7 +139,7 @@ class ResumableUpload {
       if (this.#offset > before || !isRefused) refusals = 0;
       const obstacle = isRefused && web === home ? await onRefusal(status, ++refusals) : undefined;
       if (!(obstacle || mayRetry(answer) || isOutOfStep || isProxyLimit || isShutOut)) {
-        return this.#giveUp(reasonOf(answer));
+        return this.#giveUp(reasonOf(answer), answer.status);
       }
       if (this.#offset > before) waitMs = pauseMs.first;
       else if (this.#isSending) this.#patchBytes = Math.max(this.#patchBytesMin, Math.floor(this.#patchBytes / 2));
@@ -211,13 +211,13 @@ class ResumableUpload {
   }
 
   /** Frees the room that the upload has claimed. If that fails, it expires. */
-  #giveUp(reason: string): Outcome {
+  #giveUp(reason: string, status?: number): Outcome {
     const { route } = this.#options;
     const headers = { ...route.headers, "Tus-Resumable": "1.0.0" };
     if (this.#id !== "") {
       sendRequest(ringUrl(route.web, `tus/${this.#id}`), { method: "DELETE", headers });
     }
-    return { type: "failed", reason };
+    return { type: "failed", reason, status };
   }
 }
 

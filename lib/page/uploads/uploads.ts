@@ -20,6 +20,7 @@ import { type Outcome, Route, uploadResumably } from "./resumable_upload.ts";
 import { isAdder, mayChange, placeOfLink } from "../login/rights.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
+import { freeSpace, type ProtectedPlace } from "./free_space.ts";
 import { chooseFiles, hasExcluded, type LeftOut } from "./left_out.ts";
 import { encodePack, takePack } from "./upload_packs.ts";
 import { dateField, mayRetry, sendRequest, type UploadRequest } from "./upload_request.ts";
@@ -72,6 +73,9 @@ export class Uploads {
   #bar = find("uploads-progress", HTMLProgressElement);
   #close = find("uploads-close", HTMLButtonElement);
   #again = find("uploads-again", HTMLButtonElement);
+  #free = find("uploads-free", HTMLButtonElement);
+  /** The largest place of protected copies, after an upload had no space. */
+  #largest: Promise<ProtectedPlace | undefined> | undefined;
   #ring;
   #onDone;
   #route = new Route(() => {
@@ -110,6 +114,7 @@ export class Uploads {
       this.#close.focus();
       this.add(this.#failed.splice(0));
     });
+    this.#free.addEventListener("click", () => this.#freeSpace());
     // The browser then asks the user whether to leave the page.
     addEventListener("beforeunload", (event) => {
       if (this.left > 0) event.preventDefault();
@@ -306,11 +311,27 @@ export class Uploads {
     if (outcome === undefined) return void this.#waiting.unshift({ ...job, isAlone: true });
     if (outcome.type === "taken") return void this.#askAbout(job);
     if (outcome.type === "failed") this.#failed.push(job);
+    if (outcome.type === "failed" && outcome.status === 507) this.#offerSpace();
     const name = outcome.type === "stored" && !isAdder(this.#ring.status) && outcome.name;
     if (name && lastPart(name) !== lastPart(job.name)) this.#numbered.push(name);
     // The rest of a failed file will not be sent: it counts as done.
     this.#total.handleProgress(job.file.size);
     this.#total.handleEnd(outcome.type);
+  }
+
+  /** Shows the owner a button that purges the protected copies, if these take space. */
+  async #offerSpace(): Promise<void> {
+    if (!this.#ring.status || this.#ring.status.rights !== undefined) return;
+    this.#largest ??= readJson("protected.json").then((answer) => answer?.largest);
+    this.#free.hidden = await this.#largest === undefined;
+  }
+
+  async #freeSpace(): Promise<void> {
+    const largest = await this.#largest;
+    const result = largest && await freeSpace(largest);
+    if (result === undefined) return;
+    if ("error" in result) return this.#onDone({ text: `No space was freed: ${result.error}` });
+    this.#again.click();
   }
 
   #showOutcome({ row, job }: { row: UploadRow; job: Job }, outcome: Outcome | undefined): void {
@@ -395,6 +416,7 @@ export class Uploads {
     this.#bar.value = fraction;
     this.#bar.hidden = this.#note.hidden = left === 0;
     this.#again.hidden = left > 0 || this.#failed.length === 0;
+    if (this.#failed.length === 0) [this.#free.hidden, this.#largest] = [true, undefined];
     this.#panel.hidden = left === 0 && this.#list.children.length + this.#leftOut.children.length === 0;
   }
 }
@@ -432,5 +454,5 @@ async function sendSmall(
   if (status === 401 || status === 412 || (status === 403 && link !== undefined) || mayRetry(answer)) {
     return [undefined];
   }
-  return [{ type: "failed", reason: reasonIn(status, responseText) }];
+  return [{ type: "failed", reason: reasonIn(status, responseText), status }];
 }

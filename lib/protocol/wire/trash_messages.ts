@@ -37,6 +37,8 @@ export const trashRequests = {
   EMPTY: objectOf(query, {
     /** The newest deletion that the user has agreed to purge. Without it, the server only says what it would purge. */
     upTo: readStamp,
+    /** Purges the older versions instead: each name keeps its last content, as a file or in the trash. */
+    older: readTrue,
     ...inCommand,
   }),
 };
@@ -79,7 +81,11 @@ export const trashAnswers = {
     purged: listOf(readPurged, pageBytesMax),
     /** The names that keep their versions: another file needs them, or the name is too long for a mark. */
     skipped: listOf(readName, pageBytesMax),
-  }, { next: readPlace }),
+  }, {
+    next: readPlace,
+    /** The server has understood `older`. Each `stamp` is that of the content that stays. */
+    older: readTrue,
+  }),
 };
 
 export type DeletedRequest = Message<typeof trashRequests, "DELETED">;

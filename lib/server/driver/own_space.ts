@@ -45,8 +45,11 @@ export class OwnSpace {
 
   /** Lets the copies of a leaving server's files use the reserve, if that makes space for all of these `bytes`. */
   takeOver(bytes: number): void {
-    if (!this.#driver.reserve.openFor(bytes) || !this.#driver.reserve.isHoldingBack) return;
-    // A server that is not full any more pulls again at once.
+    if (this.#driver.reserve.openFor(bytes) && this.#driver.reserve.isHoldingBack) this.tryAgain();
+  }
+
+  /** Forgets the files that had no space. A server that is not full any more pulls again at once. */
+  tryAgain(): void {
     this.#withoutSpace.clear();
     this.report();
   }

@@ -1,8 +1,12 @@
 /**
- * The answers to a write that has no space. None advises a purge: the write may be part of a restore. All say "no room
- * left", which clients look for.
+ * The answers to a write that has no space. All say "no room left", which clients look for. Those to a restore advise
+ * no purge. Only a known client that may read a folder learns its name.
  */
 import type { Refusal } from "../../files/backend.ts";
+import { currentRequester } from "../../files/client_changes.ts";
+import { bringsBack } from "../../protocol/records/command_kind.ts";
+import { quoteFolder, quotePath } from "../../protocol/records/name.ts";
+import { utcText } from "../../ring/utc_text.ts";
 import { sizeText } from "../../runtime/counts.ts";
 import { FileTooLargeError, type Lack, type NewBody, StoreFullError } from "../../storage/store.ts";
 import { isTooManyOpenFiles } from "../../storage/system/disk_error.ts";
@@ -12,10 +16,9 @@ type StoreReader = Pick<Driver, "read">;
 
 /** The answer to a PUT that does not fit on this server. */
 export function refusalForLack(lack: Lack, driver: StoreReader): Refusal {
-  const protects = lack === "protection" || driver.read((store) => store.protection.bytes > 0);
   const error = lack === "quota"
     ? "This server has no room left within its quota: delete files, or raise --max-bytes or --max-files"
-    : (protects ? describeProtection(driver) : undefined) ?? describeFullDisk(driver);
+    : describeProtection(driver, { isCause: lack === "protection" }) ?? describeFullDisk(driver);
   return { status: 507, error };
 }
 
@@ -25,13 +28,38 @@ export function refuseSmallFiles(files: Pick<NewBody, "size" | "following">, dri
   return fits ? undefined : refusalForLack("disk", driver);
 }
 
-/** The reason and the ways out, if `--keep-at-least` has made this server refuse a write. */
-export function describeProtection(driver: StoreReader): string | undefined {
-  if (!driver.read((store) => store.protection.ms > 0)) return undefined;
-  const ways = driver.read((store) => store.protection.hasQuota) ? "--max-bytes, or a larger disk" : "a larger disk";
-  return "This server has no room left, because --keep-at-least protects deleted and overwritten files. If they " +
-    "were changed by mistake, see `ring log`, and run `ring undo`. Otherwise give it more disk space " +
-    `(${ways}), wait until the protection ends, or shorten it`;
+/** The reason and the ways out, if protected copies take space. `isCause` if they are known to have caused the refusal. */
+export function describeProtection(driver: StoreReader, { isCause = false } = {}): string | undefined {
+  const { places, ms, lastsMs, hasQuota } = driver.read(({ protection: { places, ms, lastsMs, hasQuota } }) => ({
+    places,
+    ms,
+    lastsMs,
+    hasQuota,
+  }));
+  if (places.length === 0 && !isCause) return undefined;
+  const enlarge = `give it more disk space (${hasQuota ? "--max-bytes, or a larger disk" : "a larger disk"})`;
+  if (ms > 0) {
+    return "This server has no room left, because --keep-at-least protects deleted and overwritten files. If they " +
+      "were changed by mistake, see `ring log`, and run `ring undo`. Otherwise " +
+      `${enlarge}, wait until the protection ends, or shorten it`;
+  }
+  const client = currentRequester();
+  if (places.length === 0) {
+    return `This server has no room left for this file beside the last copy of the one that it replaces: ${enlarge}`;
+  }
+  const largest = places.find(({ place }) =>
+    client !== undefined && !client.isGuest && client.mayRead?.(place) !== false
+  );
+  if (largest === undefined || bringsBack(client ?? {})) {
+    return "This server has no room left, as it protects recently deleted and overwritten files. " +
+      `Its owner can ${enlarge}, or see \`ring status\``;
+  }
+  const { place, areDeleted, bytes, lastEnded } = largest;
+  return `This server has no room left. It protects ${sizeText(bytes)} of ${areDeleted ? "deleted" : "overwritten"} ` +
+    `files in ${quotePath(place)} until ${utcText(lastEnded + lastsMs)}, so that they can be restored. To free that ` +
+    `space now, and lose them: \`ring purge ${quoteFolder(place)} ${
+      areDeleted ? "--deleted" : "--older"
+    }\`. Or ${enlarge}`;
 }
 
 function describeFullDisk(driver: StoreReader): string {

@@ -18,6 +18,7 @@ import { lostFilesMax } from "../../protocol/health.ts";
 import type { DroppedFiles, SentLog, SiteLook } from "../../protocol/requests.ts";
 import { readDroppedFiles, readSentLog } from "../../protocol/wire/health_messages.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
+import { nameBytesMax } from "../../ring/file_record.ts";
 import { logger } from "../../runtime/log.ts";
 import { ifFound, replaceFile } from "../../storage/system/data_directory.ts";
 import type { Job } from "../jobs.ts";
@@ -43,6 +44,8 @@ const readNotes = objectOf(
     rebuiltAt: readDate,
     wasPrivate: readBoolean,
     dropped: readDroppedFiles,
+    rotating: listOf(textUpTo(nameBytesMax), entriesMax),
+    keptElsewhere: objectOf({ server: readKey, until: readDate }),
     sent: readSentLog,
     sites: listOf(readSite, entriesMax),
     missingDomains: readDates,
@@ -84,6 +87,10 @@ export class HealthNotes implements Job {
   /** When the last loss was found. It stays when that file is mended: the other losses are not reported again. */
   lostAt: number | undefined;
   dropped: DroppedFiles | undefined;
+  /** The folders of `dropped` that the owner had dismissed when the data first met the protection of last copies. */
+  rotating: readonly string[] = [];
+  /** The larger server that has last protected this one's last copies, and the end of the newest of them. */
+  keptElsewhere: { readonly server: string; readonly until: number } | undefined;
   rebuiltAt: number | undefined;
   /** The messages of `--notify`, from all servers. */
   sent: SentLog = [];
@@ -107,6 +114,8 @@ export class HealthNotes implements Job {
       for (const site of notes.sites ?? []) this.sites.set(site.server, site);
       this.lostAt = lostAt;
       this.dropped = dropped;
+      this.rotating = notes.rotating ?? (dropped?.isAccepted && dropped.folders?.map(({ name }) => name) || []);
+      this.keptElsewhere = notes.keptElsewhere;
       this.rebuiltAt = rebuiltAt;
       this.sent = sent;
       this.wasPrivate = wasPrivate;
@@ -156,6 +165,8 @@ export class HealthNotes implements Job {
       sites: [...this.sites.values()],
       lostAt: this.lostAt,
       dropped: this.dropped,
+      ...(this.dropped && { rotating: this.rotating }),
+      keptElsewhere: this.keptElsewhere,
       rebuiltAt: this.rebuiltAt,
       ...(this.sent.length > 0 && { sent: this.sent }),
       ...(this.wasPrivate && { wasPrivate: true }),

@@ -38,6 +38,7 @@ import { OnlyCopies } from "../peers/only_copies.ts";
 import { machineOf } from "../peers/own_address.ts";
 import type { ServerNames } from "../peers/server_names.ts";
 import type { SessionParts } from "../ports/session.ts";
+import { LargerServer } from "../repair/larger_server.ts";
 import type { LostBodies } from "../repair/lost_bodies.ts";
 import type { MissedVersions } from "../repair/missed_versions.ts";
 import type { Opened } from "./open_server.ts";
@@ -77,6 +78,7 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   const { health, credentials, page, isForVisitors, onFatal } = lower;
   const { domains: ownDomains = [], isPrivate = false, site, siteUrl } = options.web ?? {};
   const connections = new KeptConnections(dialler);
+  const largerServer = new LargerServer({ store, driver, dialler, notes, activity, jobs });
   const folders = new Folders({ driver, transfers, activity, secrets, connections });
   const backend = new ServerBackend({
     address,
@@ -86,6 +88,7 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
     fetcher,
     connections,
     missedVersions,
+    largerServer,
     changes,
     health,
   });
@@ -127,7 +130,17 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   const [folder, notifies] = [options.dataDirectory?.(opened.listener.addr.port), options.notify !== undefined];
   const computerKeeper = secrets &&
     new ComputerKeeper(backend, { folder, notifies, secrets, dialler, jobs, driver, names, store, mirrors });
-  const facts = { address, sites: urls?.sites, credentials, driver, store, names, routes, missedVersions };
+  const facts = {
+    address,
+    sites: urls?.sites,
+    credentials,
+    driver,
+    store,
+    names,
+    routes,
+    missedVersions,
+    largerServer,
+  };
   const statusAnswers = new StatusAnswers(backend, { ...facts, hasSecret, folders, privacyKeeper, siteChanges });
   const addresses = { web: urls?.ring ?? "", files: urls?.files ?? "", page };
   const server = new OwnState(backend, { ...addresses, isForVisitors, driver, activity, domains, links });
@@ -157,6 +170,6 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
     historyAnswers: new HistoryAnswers(backend, history),
     findLoss: async () => await onlyCopies.findLoss() ?? await missedVersions.findLoss(),
     mountWatch: folders.watch,
-    backendJobs: [dismissal, privacyKeeper, domains, links, mirrors, folders.watch, ...computerJobs],
+    backendJobs: [dismissal, largerServer, privacyKeeper, domains, links, mirrors, folders.watch, ...computerJobs],
   };
 }

@@ -7,6 +7,7 @@
  */
 import type { DatabaseSync } from "node:sqlite";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
+import { factOf } from "../../protocol/records/facts.ts";
 import { isInternalFile } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { BodyFiles } from "../deltas/body_files.ts";
@@ -16,6 +17,7 @@ import { keptBody, type RecordChange, type RecordTotals } from "../store_rules.t
 import { ExpiryClock, type JumpFile } from "../versions/expiry_clock.ts";
 import { findHalfSave, GapEdges } from "../versions/gap_edges.ts";
 import { HeldBodies } from "../versions/held_bodies.ts";
+import type { LastCopies } from "../versions/last_copies.ts";
 import type { Removal, RemovalReason } from "../versions/removals.ts";
 import { surplusOf } from "../versions/thinning.ts";
 import { type BodyUse, type Droppable, isAsCounted, type KeptVersions } from "../versions/version_choice.ts";
@@ -86,7 +88,8 @@ export class VersionTable implements KeptVersions {
   readonly #records: RecordTable;
   readonly #bodies: BodyFiles | undefined;
   readonly keepMs: number;
-  keepAtLeastMs: number;
+  readonly keepAtLeastMs: number;
+  readonly lastCopies: LastCopies | undefined;
   readonly #date: () => number;
   readonly #expiry: ExpiryClock;
   /** When `expire` last looked for versions that are too old, in milliseconds since 1970. */
@@ -99,6 +102,7 @@ export class VersionTable implements KeptVersions {
     this.#bodies = options.bodies;
     this.keepMs = options.keepMs ?? keepMsDefault;
     this.keepAtLeastMs = options.keepAtLeastMs ?? 0;
+    this.lastCopies = options.lastCopies;
     this.#date = options.date ?? Date.now;
     this.#expiry = new ExpiryClock(options, jumpFile);
     this.rows = new VersionRows(database, records);
@@ -344,6 +348,8 @@ export class VersionTable implements KeptVersions {
     this.purges.noteMark();
     for (const version of this.rows.of(name)) {
       if (version.record.stamp >= stamp) continue;
+      // Otherwise an undo would take the file for a new one, and delete it.
+      if (factOf(mark, "keepsContent")) this.#noteMissing(version, { reason: "purge", changes });
       this.#drop(version, { reason: "purge", changes });
       this.#dropStaged(version.record, changes);
     }

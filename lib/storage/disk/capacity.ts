@@ -46,7 +46,7 @@ export class Capacity {
       quota.accepts(writer.totals, growthOf({ size }, changes.look(name)));
     if (!isAllowed) return "quota";
     // `canHold` checks the disk for a large body: a part of it may have arrived.
-    return isNew && !protection.admits({ inQuota: size, onDisk: Math.min(size, inlineBytesMax) })
+    return isNew && !protection.admitsFile(name, { size, onDisk: Math.min(size, inlineBytesMax) })
       ? "protection"
       : undefined;
   }

@@ -425,7 +425,7 @@ export class DiskStore implements Store {
   }
 
   get deletedBytes(): number {
-    return attempt("read the versions", () => this.#parts.eviction.deletedBytes);
+    return attempt("read the versions", () => this.#parts.eviction.census.lastCopies.deletedBytes);
   }
 
   get logBytes(): number {

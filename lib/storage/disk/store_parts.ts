@@ -192,7 +192,9 @@ export class StoreParts {
       signal: closed,
     });
     this.protection = new Protection({
-      versions: this.versions,
+      kept: this.versions,
+      keepMs: this.versions.keepMs,
+      census: () => attempt("read the versions", () => this.eviction.census),
       gauge: this.gauge,
       abandonedBytes: () => this.abandoned.knownBytes,
       measure: () => this.eviction.measure(),

@@ -139,7 +139,7 @@ export class MemoryRecords {
       this.set(record.name, record);
       const purged = purgedBy(record);
       if (purged !== undefined) {
-        this.#versions?.purge(purged, purgedBefore(record));
+        this.#versions?.purge(purged, record);
         const current = this.#records.get(purged);
         if (current !== undefined && current.stamp < purgedBefore(record)) {
           this.#versions?.dropContent(current);

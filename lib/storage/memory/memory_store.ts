@@ -47,8 +47,8 @@ import {
 import {
   bytesOf,
   chooseForFullDisk,
+  chooseForReplacing,
   type Droppable,
-  type Group,
   type KeptVersions,
   lastGroupFor,
   takeCensusNow,
@@ -109,9 +109,8 @@ export class MemoryStore implements Store {
       get date() {
         return versions.date;
       },
-      get keepAtLeastMs() {
-        return versions.keepAtLeastMs;
-      },
+      keepAtLeastMs: versions.keepAtLeastMs,
+      lastCopies: versions.lastCopies,
       edges: versions.edges,
       recordsOf: (name) => versions.recordsOf(name),
       page: (options) => this.#versions.page(options),
@@ -132,7 +131,9 @@ export class MemoryStore implements Store {
       signal: this.#closed.signal,
     });
     this.protection = new Protection({
-      versions,
+      kept: this.#kept,
+      keepMs: versions.keepMs,
+      census: () => takeCensusNow(this.#kept, { wantedBytes: 0 }),
       gauge: this.#gauge,
       measure: () => ({ ...this.#space, quota: this.#quota.bytesMax }),
       versionBytes: () => versions.bytes,
@@ -160,7 +161,7 @@ export class MemoryStore implements Store {
     if (isPart({ name }) && !this.canHold({ size, isInParts: true })) return "disk";
     const growth = growthOf({ size }, this.look(name));
     if (!this.#quota.accepts(this.#records.totals, growth)) return "quota";
-    return isNew && !this.protection.admits({ inQuota: size, onDisk: size }) ? "protection" : undefined;
+    return isNew && !this.protection.admitsFile(name, { size, onDisk: size }) ? "protection" : undefined;
   }
 
   hasSpaceFor(growth: Amount): boolean {
@@ -222,8 +223,13 @@ export class MemoryStore implements Store {
   write(batch: readonly RecordWrite[]): WriteOutcome[] {
     const contents = batch.filter(({ record }) => this.bringsContent(record));
     const bytes = contents.reduce((bytes, { body }) => bytes + (body?.length ?? 0), 0);
-    const upTo = lastGroupFor({ size: bytes, isInParts: contents.every(({ record }) => isPart(record)) });
-    if (contents.length > 0) this.#isFull = this.#isMemoryFull() || !this.#makeSpace(bytes, upTo);
+    const [isInParts, replaces] = [
+      contents.every(({ record }) => isPart(record)),
+      contents.map(({ record }) => record.name),
+    ];
+    if (contents.length > 0) {
+      this.#isFull = this.#isMemoryFull() || !this.#makeSpace(bytes, { size: bytes, isInParts, replaces });
+    }
     const replaced = new Set<string>();
     const outcomes = batch.map((write) => this.#writeOne(write, replaced));
     this.#cleaner.noteWritten(batch, { outcomes, replaced });
@@ -347,7 +353,7 @@ export class MemoryStore implements Store {
   }
 
   canHold(body: NewBody): boolean {
-    return body.isList === true || this.#chooseFor(body.size ?? 0, lastGroupFor(body)) !== undefined;
+    return body.isList === true || this.#chooseFor(body.size ?? 0, body) !== undefined;
   }
 
   createBody(body: NewBody = {}): BodyWriter {
@@ -359,7 +365,7 @@ export class MemoryStore implements Store {
         this.#bodies.set(sha256, body);
         this.#cleaner.noteArrival(sha256);
       },
-      hasSpaceFor: (bytes) => body.isList === true || this.#makeSpace(bytes, lastGroupFor(body)),
+      hasSpaceFor: (bytes) => body.isList === true || this.#makeSpace(bytes, body),
     });
   }
 
@@ -434,13 +440,13 @@ export class MemoryStore implements Store {
 
   /** Once full, the memory stays full until a small file could fit. */
   #isMemoryFull(): boolean {
-    if (this.#isFull) this.#isFull = this.#chooseFor(inlineBytesMax, "rows") === undefined;
+    if (this.#isFull) this.#isFull = this.#chooseFor(inlineBytesMax, { size: inlineBytesMax }) === undefined;
     return this.#isFull;
   }
 
   /** Drops versions until there is memory for `bytes` more bytes of bodies. Returns whether there is enough. */
-  #makeSpace(bytes: number, upTo: Group): boolean {
-    for (let chosen = this.#chooseFor(bytes, upTo); chosen !== undefined; chosen = this.#chooseFor(bytes, upTo)) {
+  #makeSpace(bytes: number, body: NewBody): boolean {
+    for (let chosen = this.#chooseFor(bytes, body); chosen !== undefined; chosen = this.#chooseFor(bytes, body)) {
       if (chosen.length === 0) return true;
       this.#trimmer.noteDropped(bytesOf(chosen));
       this.#drop(chosen);
@@ -449,11 +455,13 @@ export class MemoryStore implements Store {
   }
 
   /** The versions that have to go for `bytes` more bytes of bodies; `undefined` if these cannot fit. */
-  #chooseFor(bytes: number, upTo: Group): readonly Droppable[] | undefined {
+  #chooseFor(bytes: number, body: NewBody): readonly Droppable[] | undefined {
     const missing = bytes - this.#memoryLeft();
     if (missing <= 0) return [];
     const census = takeCensusNow(this.#kept, { wantedBytes: missing });
-    const chosen = chooseForFullDisk(missing, { census, kept: this.#kept, upTo });
+    const choice = { census, kept: this.#kept, upTo: lastGroupFor(body) };
+    const first = chooseForFullDisk(missing, choice);
+    const chosen = first.length > 0 ? first : chooseForReplacing(missing, { ...body, ...choice, wantedBytes: missing });
     return chosen.length > 0 ? chosen : undefined;
   }
 

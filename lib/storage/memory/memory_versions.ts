@@ -1,4 +1,5 @@
 /** The versions of a store in memory (`version_rules.ts`). */
+import { factOf } from "../../protocol/records/facts.ts";
 import { type FileRecord, stagingFolder } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { BodyReferences } from "../body.ts";
@@ -8,6 +9,7 @@ import { type RemovalReason, Removals } from "../versions/removals.ts";
 import { SortedList, SortedNames } from "../sorted_list.ts";
 import type { EndedVersion, VersionsOptions } from "../store.ts";
 import { compareName, keptBody } from "../store_rules.ts";
+import type { LastCopies } from "../versions/last_copies.ts";
 import { surplusOf } from "../versions/thinning.ts";
 import type { BodyUse, Droppable } from "../versions/version_choice.ts";
 import { Gaps, MissingVersions } from "../versions/version_gaps.ts";
@@ -20,6 +22,7 @@ import {
   isLogged,
   isStaged,
   keepMsDefault,
+  purgedBefore,
   readEndCursor,
   receivedAt,
   stagedMs,
@@ -37,7 +40,8 @@ export class MemoryVersions {
   readonly removals = new Removals(() => this.#date());
   readonly edges: GapEdges;
   readonly keepMs: number;
-  keepAtLeastMs: number;
+  readonly keepAtLeastMs: number;
+  readonly lastCopies: LastCopies | undefined;
   readonly #date: () => number;
   readonly #expiry: ExpiryClock;
   /** In the order of their ends. */
@@ -66,6 +70,7 @@ export class MemoryVersions {
     this.#look = look;
     this.keepMs = options.keepMs ?? keepMsDefault;
     this.keepAtLeastMs = options.keepAtLeastMs ?? 0;
+    this.lastCopies = options.lastCopies;
     this.#date = options.date ?? Date.now;
     this.#expiry = new ExpiryClock(options);
     this.#missing = new MissingVersions(new Gaps({ until: this.#date() }));
@@ -236,9 +241,10 @@ export class MemoryVersions {
   }
 
   /** Drops the versions of a name that are older than `before`. */
-  purge(name: string, before: Stamp): void {
+  purge(name: string, mark: FileRecord): void {
     for (const version of [...this.of(name)]) {
-      if (version.record.stamp >= before) continue;
+      if (version.record.stamp >= purgedBefore(mark)) continue;
+      if (factOf(mark, "keepsContent")) this.#missing.dropped.add(version.ended, name);
       this.#drop(version, "purge");
       this.dropContent(version.record);
     }

@@ -96,13 +96,16 @@ export class BatchWriter {
   }
 
   /** The need of staged files. This server has checked the files of its own clients before it received them. */
-  #needOf(writes: readonly RecordWrite[]): Pick<Need, "besides" | "forPreview"> {
+  #needOf(writes: readonly RecordWrite[]): Pick<Need, "besides" | "forPreview" | "replaces"> {
     const needs = writes.map(({ record }) => {
-      const { following = 0, forPreview } = isStaged(record.name) ? needOf(factsOf(record)) : {};
-      return { following: stampOwner(record.stamp) === this.#self ? 0 : following, forPreview };
+      const { following = 0, forPreview, replaces = [record.name] } = isStaged(record.name)
+        ? needOf(factsOf(record))
+        : {};
+      return { following: stampOwner(record.stamp) === this.#self ? 0 : following, forPreview, replaces };
     });
     const besides = needs.reduce((least, { following }) => Math.min(least, following), Infinity);
-    return { besides, forPreview: needs.every(({ forPreview }) => forPreview) || undefined };
+    const replaces = [...new Set(needs.flatMap(({ replaces }) => replaces))];
+    return { besides, replaces, forPreview: needs.every(({ forPreview }) => forPreview) || undefined };
   }
 
   #isAdmitted(writes: readonly RecordWrite[]): boolean {

@@ -6,7 +6,7 @@
  *    Then abandoned files go (`abandoned_files.ts`), as many as the write needs.
  * 3. Versions go last, in the order of `version_choice.ts`. They go only for new content, and only if that is known to
  *    fit then. They go in steps, while the upload needs them: it may still be cancelled. An upload of unknown size
- *    takes no last copy. A preview evicts older previews before it takes one.
+ *    takes no last copy, and no upload a protected one. A preview evicts older previews before it takes one.
  * 4. A write without new content uses the reserve instead (`disk_space.ts`).
  *
  * A question whether there is space drops nothing, and neither does a disk that others have filled.
@@ -25,6 +25,7 @@ import {
   bytesIn,
   type Census,
   chooseForFullDisk,
+  chooseForReplacing,
   type Droppable,
   type Group,
   groups,
@@ -85,6 +86,7 @@ export interface Need {
   /** The last group of versions that may go; all if absent. */
   readonly upTo?: Group;
   readonly forPreview?: true | undefined;
+  readonly replaces?: NewBody["replaces"];
 }
 
 /** A census, and the store that it describes. */
@@ -120,10 +122,10 @@ export class Eviction {
     return this.#options.space.isFull && !this.canHold({ size: 0 });
   }
 
-  /** About how many bytes deleted files take. This may read all versions. */
-  get deletedBytes(): number {
+  /** A census that is about current. This may read all versions. */
+  get census(): Census {
     const known = this.#recentCensus;
-    return (known !== undefined && this.#isCurrent(known) ? known : this.#takeCensus(0)).lastCopies.deletedBytes;
+    return known !== undefined && this.#isCurrent(known) ? known : this.#takeCensus(0);
   }
 
   /**
@@ -208,13 +210,13 @@ export class Eviction {
   }
 
   #needOf(body: NewBody, writer?: FileWriter): Need {
-    const [{ size, following = 0, forPreview }, upTo] = [body, lastGroupFor(body)];
+    const [{ size, following = 0, forPreview, replaces }, upTo] = [body, lastGroupFor(body)];
     if (size === undefined) return { bytes: writeBytesMin, upTo };
-    if (writer === undefined) return { bytes: size, besides: following, upTo, forPreview };
+    if (writer === undefined) return { bytes: size, besides: following, upTo, forPreview, replaces };
     // The other uploads have to fit, too: they might take the space.
     const rest = Math.max(following, this.#arrivingBytes(writer));
     // Its record needs space, too.
-    return { bytes: writer.missingBytes + writeBytesMin, besides: rest, upTo, forPreview };
+    return { bytes: writer.missingBytes + writeBytesMin, besides: rest, upTo, forPreview, replaces };
   }
 
   /** Measures the space for files and versions together. This is quick, and may find less space than there is. */
@@ -283,13 +285,13 @@ export class Eviction {
   }
 
   /** Drops the versions for the next part of a write. Returns whether it has dropped anything. */
-  #dropVersions({ bytes: own, besides = 0, upTo = "rows", forPreview }: Need): boolean {
+  #dropVersions({ bytes: own, besides = 0, upTo = "rows", forPreview, replaces }: Need): boolean {
     const { abandoned, drop, totals, space } = this.#options;
     // Refuses the write: in a moment, it is known which staged files can go instead.
     if (abandoned.needs.isInDoubt && abandoned.bytes > 0) return false;
     const all = Math.max(own, writeBytesMin) + space.missingBytes;
     const bytes = stepOf(all);
-    const chosen = this.#choose({ bytes, besides: all - bytes + besides, upTo });
+    const chosen = this.#choose({ bytes, besides: all - bytes + besides, upTo, replaces });
     // The files of that preview are abandoned then, and go in the next step.
     if (forPreview && chosen.some(({ group }) => group !== "older") && abandoned.needs.evictPreview()) return true;
     const before = totals().versionBytes;
@@ -303,10 +305,18 @@ export class Eviction {
   }
 
   /** Returns versions that free the bytes of a need; none if all together are too few. */
-  #choose({ bytes, besides = 0, upTo = "rows" }: Need): readonly Droppable[] {
+  #choose({ bytes, besides = 0, upTo = "rows", replaces }: Need): readonly Droppable[] {
     const { versions: kept, totals } = this.#options;
     const wantedBytes = bytes + besides;
     if (wantedBytes > kept.bytesOf(totals())) return [];
+    const chosen = this.#chooseUnprotected(bytes, { wantedBytes, upTo });
+    const census = this.#census;
+    if (chosen.length > 0 || census === undefined) return chosen;
+    return chooseForReplacing(bytes, { census, kept, upTo, wantedBytes, replaces });
+  }
+
+  #chooseUnprotected(bytes: number, { wantedBytes, upTo }: { wantedBytes: number; upTo: Group }): readonly Droppable[] {
+    const { versions: kept } = this.#options;
     const isEnough = (census: Census) => bytesIn(census, upTo) >= wantedBytes;
     const chooseFrom = (census: Census) => isEnough(census) ? chooseForFullDisk(bytes, { census, kept, upTo }) : [];
     const known = this.#recentCensus;

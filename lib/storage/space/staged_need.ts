@@ -6,7 +6,7 @@ import type { Facts } from "../../protocol/records/facts.ts";
 import type { NewBody } from "../store.ts";
 
 /** The need as records and messages have it. */
-export type StagedNeed = Pick<Facts, "following" | "forPreview">;
+export type StagedNeed = Pick<Facts, "following" | "forPreview" | "replacing">;
 
 /** The value of `following` if the first server cannot store the whole folder. JSON has no infinity. */
 export const refusedFollowing = Number.MAX_SAFE_INTEGER;
@@ -15,6 +15,8 @@ export const refusedFollowing = Number.MAX_SAFE_INTEGER;
 export const freeSpaceOnly: StagedNeed = { following: refusedFollowing };
 
 /** The need as a store takes it. */
-export function needOf({ following, forPreview }: StagedNeed): Pick<NewBody, "following" | "forPreview"> {
-  return { following: following === refusedFollowing ? Infinity : following, forPreview };
+export function needOf(
+  { following, forPreview, replacing: replaces }: StagedNeed,
+): Pick<NewBody, "following" | "forPreview" | "replaces"> {
+  return { following: following === refusedFollowing ? Infinity : following, forPreview, replaces };
 }

@@ -72,6 +72,7 @@ function onDayOf(at: number, folder: DroppedInFolder): DroppedInFolder {
   return { ...folder, dayAt: at, inDay: 0, usual: at - dayAt < usualMs ? Math.max(inDay, usual >> 1) : 0 };
 }
 
-function folderOf(name: string): string {
+/** The folder that the dropped copies of a name count for. */
+export function folderOf(name: string): string {
   return foldersAbove(name).slice(0, depthMax).findLast((folder) => !datePattern.test(folder)) ?? "/";
 }

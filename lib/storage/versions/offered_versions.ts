@@ -47,6 +47,8 @@ export class OfferedVersions {
     return {
       date: Date.now(),
       keepAtLeastMs: store.protection.ms,
+      // Leaving out a version loses nothing: the other server keeps it.
+      lastCopies: undefined,
       edges: { hasFirstContent: () => true },
       recordsOf: (name): FileRecord[] => [store.look(name) ?? [], versionsOf(name).map(({ record }) => record)].flat(),
       page({ after, limit }) {

@@ -1,24 +1,33 @@
 /**
- * `--keep-at-least`: a store refuses new content rather than drop a recent last copy.
+ * A store refuses new content rather than drop a recent last copy.
  *
- * A census leaves such copies out of the groups that may go (`version_choice.ts`). That alone keeps the promise. This
- * file refuses a write where they would have gone: at the quota, and in the part of the disk that versions leave free.
- * The restore of many files needs that part for its rows.
+ * A census leaves such copies out of the groups that may go (`version_choice.ts`). That alone keeps the promise, and
+ * refuses a write on a full disk. This file refuses a write where else they would have gone:
+ *
+ * - At the quota.
+ * - With `--keep-at-least`, also in the part of the disk that versions leave free. The restore of many files needs that
+ *   part for its rows. The default protection (`last_copies.ts`) refuses only what cannot fit.
  *
  * The figures come from the gauge. In a large store they lag, and the limits are exceeded by what arrives meanwhile.
  */
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { RecordWrite } from "../../ring/step.ts";
+import { isExempt, isPublishedIn, type LastCopies, lastCopyMs, supersededBytes } from "./last_copies.ts";
+import type { Census, KeptVersions, ProtectedPlace } from "./version_choice.ts";
 import type { VersionGauge } from "./version_gauge.ts";
-import { marginOf, quotaOfVersions, type StoreSpace } from "./version_rules.ts";
+import { hasVersions, isStaged, marginOf, quotaOfVersions, type StoreSpace } from "./version_rules.ts";
 
-/** After a refusal, a store is full until that write would fit, or this share of its space is free. */
+/** With `--keep-at-least`, a store is full after a refusal until that write fits, or this share of its space is free. */
 const freeShare = 1 / 20;
 
 /** The store of a {@linkcode Protection}. */
 export interface ProtectionOptions {
-  readonly versions: { keepAtLeastMs: number };
+  readonly kept: KeptVersions;
+  /** How long versions are kept, in milliseconds. */
+  readonly keepMs: number;
   readonly gauge: VersionGauge;
+  /** Returns a census of this moment. This may read all versions. */
+  readonly census: () => Census;
   readonly measure: () => StoreSpace;
   /** The bytes of all versions, with a shared body once for each. */
   readonly versionBytes: () => number;
@@ -36,23 +45,35 @@ export class Protection {
     this.#options = options;
   }
 
-  /** How long a copy is protected after its end, in milliseconds; 0 without the flag. */
+  /** The value of `--keep-at-least`, in milliseconds; 0 without the flag. */
   get ms(): number {
-    return this.#options.versions.keepAtLeastMs;
+    return this.#options.kept.keepAtLeastMs;
   }
 
-  set ms(ms: number) {
-    this.#options.versions.keepAtLeastMs = ms;
+  /** Present if the store has the default protection. */
+  get lastCopies(): LastCopies | undefined {
+    return this.#options.kept.lastCopies;
+  }
+
+  /** How long a last copy is protected after its end, by the flag or by default, in milliseconds. */
+  get lastsMs(): number {
+    return Math.min(this.#options.keepMs, this.lastCopies === undefined ? this.ms : lastCopyMs);
   }
 
   /** About how many bytes the protected copies take. */
   get bytes(): number {
-    return this.ms === 0 ? 0 : this.#options.gauge.protectedBytes;
+    return this.lastsMs === 0 ? 0 : this.#options.gauge.protectedBytes;
+  }
+
+  /** The places of the protected copies, the largest first. This may read all versions. */
+  get places(): readonly ProtectedPlace[] {
+    if (this.lastsMs === 0) return [];
+    return [...this.#options.census().protectedPlaces.values()].sort((a, b) => b.bytes - a.bytes);
   }
 
   /** The bytes of new content that fit beside them. */
   get bytesLeft(): number {
-    if (this.ms === 0) return Infinity;
+    if (this.lastsMs === 0) return Infinity;
     const space = this.#options.measure();
     return Math.max(0, Math.min(this.#leftOfQuota(space), this.#leftOfDisk(space)));
   }
@@ -69,26 +90,65 @@ export class Protection {
     return this.#wantedBytes > 0;
   }
 
-  /** Whether new content may be stored. The content that it replaces keeps its space. */
+  /** About how many protected bytes a write of these files may evict all the same. */
+  supersededBytesOf(names: readonly string[]): number {
+    if (this.lastCopies === undefined) return 0;
+    return Math.min(this.bytes, names.reduce((sum, name) => sum + supersededBytes(this.#options.kept, name), 0));
+  }
+
+  /** Whether new content may be stored, by `--keep-at-least`. The content that it replaces keeps its space. */
   admits({ inQuota, onDisk }: Readonly<Record<"inQuota" | "onDisk", number>>): boolean {
     if (this.ms === 0) return true;
     const space = this.#options.measure();
-    // The second condition of each saves the census while all versions fit.
-    const fitsQuota = inQuota === 0 || inQuota <= quotaOfVersions(space) - this.#options.versionBytes() ||
-      inQuota <= this.#leftOfQuota(space);
+    // The first condition saves the census while all versions fit.
     const fitsDisk = onDisk === 0 || onDisk <= space.freeBytes - marginOf(space) || onDisk <= this.#leftOfDisk(space);
-    if (fitsQuota && fitsDisk) return true;
+    if (this.#fitsQuota(inQuota) && fitsDisk) return true;
     this.#wantedBytes = Math.min(Math.max(inQuota, onDisk), freeShare * Math.min(space.quota, space.diskBytes));
     return false;
   }
 
-  /** The same for those writes that bring new content. A body that is not part of its write is on the disk already. */
+  /** Whether a file may be received, of which `onDisk` bytes need space now. Its command may turn out to be a deploy. */
+  admitsFile(name: string, { size, onDisk }: Readonly<Record<"size" | "onDisk", number>>): boolean {
+    if (this.lastCopies === undefined) return this.admits({ inQuota: size, onDisk });
+    const { kept } = this.#options;
+    return this.#fitsQuota(size) ||
+      this.#fitsQuota(size - this.#freedBy({ name }, { isExempt: isPublishedIn(kept, name) }));
+  }
+
+  /** The same for the writes of a batch or a change. A body that is not part of its write is on the disk already. */
   admitsAll(writes: readonly RecordWrite[], isNew: (record: FileRecord) => boolean): boolean {
+    if (this.lastCopies !== undefined) return this.#admitsByDefault(writes.map(({ record }) => record), isNew);
     const contents = this.ms === 0 ? [] : writes.filter(({ record }) => isNew(record));
     return this.admits({
       inQuota: contents.reduce((sum, { record }) => sum + record.size, 0),
       onDisk: contents.reduce((sum, { body }) => sum + (body?.length ?? 0), 0),
     });
+  }
+
+  #admitsByDefault(records: readonly FileRecord[], isNew: (record: FileRecord) => boolean): boolean {
+    const bytesOf = (records: readonly FileRecord[]) => records.reduce((sum, { size }) => sum + size, 0);
+    if (!this.hasQuota || this.#fitsQuota(bytesOf(records))) return true;
+    // The change that uses a staged file is judged.
+    const files = records.filter(({ name }) => !isStaged(name));
+    const freedBytes = files.reduce((sum, record) => sum + this.#freedBy(record), 0);
+    return this.#fitsQuota(bytesOf(files.filter(isNew)) - freedBytes);
+  }
+
+  /** The bytes that a write lets the store evict: an older version, and the content that it ends if that is exempt. */
+  #freedBy(next: Pick<FileRecord, "name" | "more" | "deleted">, known: { readonly isExempt?: boolean } = {}): number {
+    const [{ kept }, { name }] = [this.#options, next];
+    const current = kept.look(name);
+    if (current === undefined || current.deleted) return 0;
+    const isFree = this.lastsMs === 0 || !hasVersions(name) || this.lastCopies?.hasLargerServer || known.isExempt ||
+      isExempt(name, { next, kept });
+    return (isFree ? current.size : 0) + (next.deleted ? 0 : this.supersededBytesOf([name]));
+  }
+
+  #fitsQuota(bytes: number): boolean {
+    if (bytes <= 0) return true;
+    const space = this.#options.measure();
+    // The first condition saves the census while all versions fit.
+    return bytes <= quotaOfVersions(space) - this.#options.versionBytes() || bytes <= this.#leftOfQuota(space);
   }
 
   #leftOfQuota(space: StoreSpace): number {
@@ -100,6 +160,7 @@ export class Protection {
     const { bytes } = this;
     if (bytes === 0) return Infinity;
     const { gauge, abandonedBytes } = this.#options;
-    return space.freeBytes + (abandonedBytes?.() ?? 0) + gauge.bytes - bytes - Math.min(marginOf(space), bytes);
+    const margin = this.ms === 0 ? 0 : Math.min(marginOf(space), bytes);
+    return space.freeBytes + (abandonedBytes?.() ?? 0) + gauge.bytes - bytes - margin;
   }
 }

@@ -15,8 +15,8 @@
  * 4. **Rows**: tombstones, empty files, and versions whose body a file has. They free next to nothing, and an undo
  *    needs them. So they count for no limit, and go only on a full disk.
  *
- * With `--keep-at-least`, the recent ones of the last three groups are **protected**, and never go (`protection.ts`).
- * During that time every deleted file is a last copy, also if its name was deleted again.
+ * Recent originals and last copies are **protected**, and never go (`last_copies.ts`). With `--keep-at-least`, so are
+ * recent rows, and every deleted file is a last copy during that time, also if its name was deleted again.
  */
 import { bringsBack } from "../../protocol/records/command_kind.ts";
 import { movedTo } from "../../protocol/records/move.ts";
@@ -26,20 +26,15 @@ import { stampMillis } from "../../ring/stamp.ts";
 import type { EndedVersion, NewBody } from "../store.ts";
 import { keptBody } from "../store_rules.ts";
 import { hasVisitors } from "../../runtime/turn.ts";
-import type { DroppedCopy } from "./dropped_files.ts";
+import { type DroppedCopy, folderOf } from "./dropped_files.ts";
 import type { GapEdges } from "./gap_edges.ts";
+import { isExempt, type LastCopies, lastCopyMs, originalMsMin, supersededBytes } from "./last_copies.ts";
 import { firstContentOf, type NamedFile, type ReadRecords, splitIntoFiles, withCurrent } from "./named_files.ts";
 import { bytesOfVersion, versionsMax } from "./version_rules.ts";
 
 /** The groups of versions, in the order in which they go. */
 export const groups = ["older", "originals", "lastCopies", "rows"] as const;
 export type Group = typeof groups[number];
-
-/** A version is recent for so many milliseconds after its end. */
-const recentMs = 7 * 86_400_000;
-
-/** How long an original has stood, in milliseconds. */
-const originalMsMin = 30 * 86_400_000;
 
 /** How many versions a census reads in one step, which takes some milliseconds. */
 const censusStep = 512;
@@ -67,6 +62,8 @@ export interface KeptVersions {
   readonly date: number;
   /** See `VersionOptions.keepAtLeastMs`. */
   readonly keepAtLeastMs: number;
+  /** See `VersionOptions.lastCopies`. */
+  readonly lastCopies: LastCopies | undefined;
   readonly edges: Pick<GapEdges, "hasFirstContent">;
   /** The current record of a name and its versions, the newest first. */
   recordsOf(name: string): readonly FileRecord[];
@@ -119,6 +116,18 @@ export interface Droppable extends Counted {
 export interface Census extends Readonly<Record<Group, Ranking>> {
   /** The protected versions, and the earliest of their ends. The bytes are only those of bodies. */
   readonly protected: { count: number; bytes: number; deletedBytes: number; firstEnded: number };
+  /** The same by their places, with the deleted and the overwritten files of a place apart. */
+  readonly protectedPlaces: Map<string, ProtectedPlace>;
+}
+
+/** The protected copies in a folder, or those of a file at the top. */
+export interface ProtectedPlace {
+  readonly place: string;
+  /** Whether they are deleted files. Otherwise they are older versions. */
+  readonly areDeleted: boolean;
+  bytes: number;
+  /** When the last of them has ended, in milliseconds since 1970. */
+  lastEnded: number;
 }
 
 /** Options of {@linkcode takeCensus}. */
@@ -127,22 +136,26 @@ export interface CensusOptions {
   readonly wantedBytes: number;
   /** Bodies to leave out, as their final size is not known yet. */
   readonly unsized?: { has(sha256: string): boolean } | undefined;
+  /** The files that count as if they were replaced once more. */
+  readonly replaced?: ReadonlySet<string> | undefined;
 }
 
 /** Reads all versions. Yields between its steps; the store may change meanwhile. */
-export function* takeCensus(kept: KeptVersions, { wantedBytes, unsized }: CensusOptions): Generator<void, Census> {
+export function* takeCensus(kept: KeptVersions, options: CensusOptions): Generator<void, Census> {
+  const { wantedBytes, unsized, replaced } = options;
   const census: Census = {
     older: new Ranking((a, b) => b.depth - a.depth || a.ended - b.ended, wantedBytes + spareBytes),
     originals: new Ranking((a, b) => a.ended - b.ended, wantedBytes + spareBytes),
     lastCopies: new Ranking((a, b) => a.ended - b.ended, wantedBytes + spareBytes),
     rows: new Ranking((a, b) => a.ended - b.ended, Math.min(wantedBytes, spareBytes) + spareBytes / 16),
     protected: { count: 0, bytes: 0, deletedBytes: 0, firstEnded: Infinity },
+    protectedPlaces: new Map(),
   };
-  const times = { date: kept.date, keepAtLeastMs: kept.keepAtLeastMs };
+  const times = { kept, date: kept.date, protectedFrom: protectedFromIn(kept) };
   const rank = (one: Counted) => addTo(census, one.hasBody ? withMissedWrite(one, kept) : one, times);
   /** The bodies of several versions. The version that has the best reason to stay decides. */
   const shared = new Map<string, { readonly use: BodyUse; best?: Counted }>();
-  for (const version of versionsOf(kept)) {
+  for (const version of versionsOf(kept, replaced)) {
     if (version === undefined) {
       yield;
       continue;
@@ -182,27 +195,39 @@ function withMissedWrite(body: Counted, kept: KeptVersions): Counted {
   return { ...body, depth: 0, removedAt: ended, harmedAt: ended };
 }
 
+/** The time after which a copy must have ended to be protected, in milliseconds since 1970. */
+function protectedFromIn({ date, keepAtLeastMs, lastCopies }: KeptVersions): number {
+  if (keepAtLeastMs > 0) return date - keepAtLeastMs;
+  return lastCopies === undefined ? Infinity : Math.max(date - lastCopyMs, lastCopies.keptElsewhereUntil);
+}
+
 /** Adds a body or a row to its group. */
-function addTo(census: Census, one: Counted, { date, keepAtLeastMs }: { date: number; keepAtLeastMs: number }): void {
-  const recentFrom = date - Math.max(recentMs, keepAtLeastMs);
+function addTo(
+  census: Census,
+  one: Counted,
+  { kept, date, protectedFrom }: { kept: KeptVersions; date: number; protectedFrom: number },
+): void {
+  const { name, next = {}, hasBody, bytes, isDeleted } = one;
+  const { keepAtLeastMs } = kept;
+  const recentFrom = date - Math.max(lastCopyMs, keepAtLeastMs);
   const group = groupOf(one, { isRecent: one.removedAt > recentFrom });
-  const end = one.hasBody ? one.harmedAt : one.ended;
-  if (group === "older" || keepAtLeastMs === 0 || end <= date - keepAtLeastMs) {
-    const isLast = group === "originals" || group === "lastCopies";
-    // The owner has rejected what a restore or an undo has replaced.
-    const loss = !isLast
-      ? undefined
-      : one.isDeleted
-      ? "deleted"
-      : one.harmedAt > recentFrom
-      ? "overwritten"
-      : undefined;
-    return census[group].add({ ...one, group, loss });
-  }
+  const isLast = group === "originals" || group === "lastCopies";
+  // The owner has rejected what a restore or an undo has replaced.
+  const loss = !isLast ? undefined : isDeleted ? "deleted" : one.harmedAt > recentFrom ? "overwritten" : undefined;
+  const end = !hasBody ? one.ended : isDeleted && keepAtLeastMs === 0 ? one.removedAt : one.harmedAt;
+  const isProtected = end > protectedFrom &&
+    (keepAtLeastMs > 0 ? group !== "older" : isLast && !isExempt(name, { next, kept }));
+  if (!isProtected) return census[group].add({ ...one, group, loss });
   census.protected.count++;
   census.protected.firstEnded = Math.min(census.protected.firstEnded, end);
-  if (one.hasBody) census.protected.bytes += one.bytes;
-  if (one.hasBody && one.isDeleted) census.protected.deletedBytes += one.bytes;
+  if (!hasBody) return;
+  census.protected.bytes += bytes;
+  if (isDeleted) census.protected.deletedBytes += bytes;
+  const place = folderOf(name) === "/" ? name : folderOf(name);
+  const fresh = { place, areDeleted: isDeleted, bytes: 0, lastEnded: 0 };
+  const known = census.protectedPlaces.getOrInsert(`${isDeleted} ${place}`, fresh);
+  known.bytes += bytes;
+  known.lastEnded = Math.max(known.lastEnded, end);
 }
 
 function groupOf(
@@ -216,7 +241,7 @@ function groupOf(
 
 /** Whether the protection of some version in a census has ended since. */
 export function hasProtectionEnded({ firstEnded }: Census["protected"], kept: KeptVersions): boolean {
-  return firstEnded < Infinity && (kept.keepAtLeastMs === 0 || firstEnded <= kept.date - kept.keepAtLeastMs);
+  return firstEnded < Infinity && firstEnded <= protectedFromIn(kept);
 }
 
 /** The position of a version's group in the order. */
@@ -231,7 +256,7 @@ export function takeCensusNow(kept: KeptVersions, options: CensusOptions): Censu
 }
 
 /** All versions, each with only the bytes of its row. `undefined` marks the end of a step. */
-function* versionsOf(kept: KeptVersions): Generator<Counted | undefined> {
+function* versionsOf(kept: KeptVersions, replaced: CensusOptions["replaced"]): Generator<Counted | undefined> {
   const protectedFrom = kept.keepAtLeastMs === 0 ? Infinity : kept.date - kept.keepAtLeastMs;
   for (let after = "";; yield undefined) {
     // The first step is always whole, so that a small store has its result at once.
@@ -241,7 +266,13 @@ function* versionsOf(kept: KeptVersions): Generator<Counted | undefined> {
     const known = new Map<string, readonly FileRecord[]>();
     const read = (name: string) => known.getOrInsertComputed(name, () => kept.recordsOf(name));
     for (const [name, versions] of Map.groupBy(page, ({ record }) => record.name)) {
-      yield* countName(versions, { kept, current: kept.look(name), read, protectedFrom });
+      yield* countName(versions, {
+        kept,
+        current: kept.look(name),
+        read,
+        protectedFrom,
+        isReplaced: replaced?.has(name),
+      });
       after = name;
     }
     if (page.length < limit) return;
@@ -251,18 +282,19 @@ function* versionsOf(kept: KeptVersions): Generator<Counted | undefined> {
 /** The versions of one name. */
 function countName(
   versions: readonly EndedVersion[],
-  { kept, current, read, protectedFrom }: {
+  { kept, current, read, protectedFrom, isReplaced }: {
     kept: KeptVersions;
     current: FileRecord | undefined;
     read: ReadRecords;
     protectedFrom: number;
+    isReplaced: boolean | undefined;
   },
 ): readonly Counted[] {
   const files = splitIntoFiles(withCurrent(versions.map(({ record }) => record), current), read);
   const deleted = files.find(({ end }) => end.type === "deleted")?.contents[0];
   const live = current?.deleted ? undefined : current;
   const firsts = kept.keepAtLeastMs === 0 ? [] : files.map((file) => findOverwrittenFirst(file, kept));
-  let [newer, content] = [0, live?.sha256];
+  let [newer, content] = [isReplaced && live?.size ? 1 : 0, live?.sha256];
   return versions.map(({ record, ended }, index) => {
     const next = versions[index - 1]?.record ?? current;
     const end = files.find(({ contents }) => contents[0] === record)?.end;
@@ -421,6 +453,22 @@ export function isAsCounted({ record, versions }: Droppable, kept: KeptVersions)
 export function chooseForFullDisk(bytes: number, choice: Choice): readonly Droppable[] {
   const chosen = chooseVersions(bytes, choice);
   return bytesOf(chosen) >= bytes ? chosen : [];
+}
+
+/**
+ * Returns the versions that free `bytes` for a write of the files `replaces`, if their older versions may go, too; none
+ * if all together free less than `wantedBytes`. `census` is one without these versions, and has found too few.
+ */
+export function chooseForReplacing(
+  bytes: number,
+  { census, kept, upTo, wantedBytes, replaces = [] }: Choice & Pick<NewBody, "replaces"> & { wantedBytes: number },
+): readonly Droppable[] {
+  if (upTo !== "rows" || kept.keepAtLeastMs > 0 || census.protected.count === 0) return [];
+  // Most refusals need no further census.
+  const moreBytes = replaces.reduce((sum, name) => sum + supersededBytes(kept, name), 0);
+  if (moreBytes === 0 || bytesIn(census) + moreBytes < wantedBytes) return [];
+  const after = takeCensusNow(kept, { wantedBytes, replaced: new Set(replaces) });
+  return bytesIn(after) < wantedBytes ? [] : chooseForFullDisk(bytes, { census: after, kept, upTo });
 }
 
 /** The groups that a choice has used up: all that go before the group of its last version. */

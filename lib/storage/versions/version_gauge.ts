@@ -53,10 +53,13 @@ export class VersionGauge {
     return Math.max(0, versionBytes - this.#last.sharedBytes);
   }
 
-  /** The part of {@linkcode bytes} that `--keep-at-least` protects. */
+  /** The part of {@linkcode bytes} that is protected. */
   get protectedBytes(): number {
     const { kept, digest } = this.#options;
-    if (this.#protected?.digest !== digest() || hasProtectionEnded(this.#protected, kept)) this.#measureIfDue();
+    // By default, the figure may lag behind new files that have the content of a version. `bytes` notices all others.
+    const isOutdated = this.#protected === undefined || hasProtectionEnded(this.#protected, kept) ||
+      (kept.keepAtLeastMs > 0 && this.#protected.digest !== digest());
+    if (isOutdated) this.#measureIfDue();
     return Math.min(this.bytes, this.#protected?.bytes ?? 0);
   }
 

@@ -19,6 +19,7 @@ import { type FileRecord, internalFolder, purgedFolder, stagingFolder } from "..
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import type { EndedVersion } from "../store.ts";
+import type { LastCopies } from "./last_copies.ts";
 
 const dayMs = 24 * 60 * 60 * 1000;
 
@@ -91,6 +92,8 @@ export interface VersionOptions {
   readonly keepMs?: number | undefined;
   /** How long a last copy gives way to no write, in milliseconds (`protection.ts`); 0 if absent. */
   readonly keepAtLeastMs?: number | undefined;
+  /** Gives last copies the default protection, in place of `keepAtLeastMs`. */
+  readonly lastCopies?: LastCopies | undefined;
   /** Milliseconds since 1970. */
   readonly date?: () => number;
   /** A monotonic clock, in milliseconds: that of the store if absent. */

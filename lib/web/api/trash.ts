@@ -2,6 +2,7 @@
  * Answers the requests about the trash under `/_ring/`. Their parameter `name` is a file or a folder; without it, all
  * files.
  */
+import type { Admin } from "../../files/admin.ts";
 import { planUndelete } from "../../files/trash/trash_steps.ts";
 import { StatusError } from "../../files/problem.ts";
 import { factOf } from "../../protocol/records/facts.ts";
@@ -10,7 +11,7 @@ import { nameError } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { DeletedAnswer, DeletedFile, EmptyRequest, PlanAnswer } from "../../protocol/requests.ts";
 import { sizesOfPurged } from "../../protocol/wire/trash_messages.ts";
-import { isStamp, stampLast, stampMillis } from "../../ring/stamp.ts";
+import { isStamp, stampAt, stampLast, stampMillis } from "../../ring/stamp.ts";
 import { compareName } from "../../storage/store_rules.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 import { readText } from "../http/request.ts";
@@ -73,19 +74,30 @@ export const undelete: Action = (context) =>
     return carryOut(files, query, { ask, what: `restore ${place || "/"} --deleted`, isFromTrash: true });
   });
 
-/** Purges a page of the files that were deleted up to the stamp `up-to`. */
+/** Names the place whose protected copies take the most space, with the parameters of `empty` that free it. */
+export function replyWithProtected(admin: Pick<Admin, "listProtected">): Reply {
+  const [largest] = admin.listProtected();
+  if (largest === undefined) return jsonReply<"protected.json">({});
+  const { place, bytes, areDeleted, lastEnded } = largest;
+  return jsonReply<"protected.json">({ largest: { place, bytes, areDeleted, upTo: stampAt(lastEnded + 1) } });
+}
+
+/** Purges a page of the files that were deleted up to the stamp `up-to`; with `older`, of the older versions. */
 export const empty: AdminAction = (context, admin) =>
   onFiles(context, async ({ standIn, mayUse }, query) => {
     const [prefix, after, upTo] = [readPlace(query), query.get("after") ?? "", readUpTo(query)];
     const server = standIn ?? admin;
-    const request: EmptyRequest = { type: "EMPTY", prefix, after };
+    const request: EmptyRequest = { type: "EMPTY", prefix, after, ...(query.has("older") && { older: true }) };
     const plan = await server.emptyTrash(request);
     if (plan.type === "ERROR") return { status: plan.status, detail: plan.error };
+    if (request.older && !plan.older) return { status: 409, detail: "Upgrade all servers first" };
     for (const name of [...plan.purged.map(({ name }) => name), ...plan.skipped, ...plan.next ? [plan.next] : []]) {
       if (await mayUse(name)) continue;
       return {
         status: 403,
-        detail: `Some of the files have passwords, so do this in a terminal: "ring purge ${prefix || "/"} --deleted"`,
+        detail: `Some of the files have passwords, so do this in a terminal: "ring purge ${prefix || "/"} --${
+          request.older ? "older" : "deleted"
+        }"`,
       };
     }
     const answer = await server.emptyTrash({ ...request, upTo });

@@ -39,6 +39,7 @@ import type { StepKind } from "./step.ts";
 import { openedFirewall } from "./opened_firewall.ts";
 import { stopInDownload } from "./stop_in_download.ts";
 import { changeDomains } from "./domains.ts";
+import { storedArchive } from "./stored_archive.ts";
 import { fullServerSite, siteFirst } from "./visits.ts";
 import { startWith, wholeRing } from "./whole_ring.ts";
 
@@ -127,6 +128,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     openedFirewall,
     movedSite,
     slippedDeploy,
+    storedArchive,
     wait,
     remount,
     overfill,

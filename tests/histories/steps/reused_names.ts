@@ -4,6 +4,7 @@
  */
 import { hash } from "node:crypto";
 import { stampAt } from "../../storage/sample.ts";
+import type { Actor } from "../actor.ts";
 import { passTime, waitUntil } from "../clock.ts";
 import type { HttpRequest } from "../http_connection.ts";
 import { findWrongVersions } from "../listed_versions.ts";
@@ -47,12 +48,14 @@ const events = {
     for (const name of oldPhotos.flatMap((name) => [name, name])) await home.put(name);
   },
   add: (home: Home) => home.put(`Films/${home.count}.mp4`),
+  deploy: (home: Home) => home.sync("www/"),
+  syncPrivate: (home: Home) => home.sync("Notes/"),
   restart: (home: Home) => home.restart(),
 };
 
 interface ReusedNames {
-  /** `--keep-at-least 7d` */
-  readonly protects: boolean;
+  /** `--keep-at-least 7d` if true, and `--keep-at-least 0` if false. Absent for the default. */
+  readonly protects?: boolean | undefined;
   readonly events: readonly (keyof typeof events)[];
 }
 
@@ -62,16 +65,22 @@ export const reusedNames: StepKind<ReusedNames> = {
   choose(dice) {
     const often = ["fileScan", "deleteScan", "camera", "save", "save", "add"] as const;
     const all = [...often, ...often, "fileMany", "copyOver", "overwrite", "overwriteTwice", "restart"] as const;
-    return { protects: dice.pick([false, true]), events: Array.from({ length: 12 }, () => dice.pick(all)) };
+    const protects = dice.pick([false, true, undefined, undefined]);
+    const syncs = protects === undefined ? ["deploy", "deploy", "deploy", "syncPrivate"] as const : [];
+    return { protects, events: Array.from({ length: 12 }, () => dice.pick([...all, ...syncs])) };
   },
   plan: ({ id, protects, events: chosen }, { actor, setup }) =>
     setup.hasBreaks ? undefined : {
       async run() {
-        actor.say(`# in a new ring with little room${protects ? " and --keep-at-least 7d" : ""}: ${chosen.join(" ")}`);
+        const flag = protects === undefined ? "" : ` and --keep-at-least ${protects ? "7d" : "0"}`;
+        actor.say(`# in a new ring with little room${flag}: ${chosen.join(" ")}`);
         await using ring = await Ring.start({ servers: 0, site: "www/" }, `${Deno.cwd()}/ring${id}`);
-        await ring.startNewcomer({ bytesMax, keepAtLeastMs: protects ? 7 * dayMs : 0 });
+        await ring.startNewcomer({
+          bytesMax,
+          ...protects !== undefined && { keepAtLeastMs: protects ? 7 * dayMs : 0 },
+        });
         await ring.settle();
-        const home = new Home(ring, { protects });
+        const home = new Home(ring, { protects, actor, localFolder: `synced${id}/` });
         await home.put(talk);
         for (const event of chosen) {
           await events[event](home);
@@ -103,7 +112,9 @@ class Home {
   count = 0;
   readonly #ring: Ring;
   readonly #server: Server;
-  readonly #protects: boolean;
+  readonly #protects: boolean | undefined;
+  readonly #actor: Actor;
+  readonly #localFolder: string;
   /** The hash of each file. */
   readonly #files = new Map<string, string>();
   readonly #originals = new Set<string>();
@@ -112,8 +123,12 @@ class Home {
   /** How many dropped files the status has had for each folder. */
   #reported = new Map<string, number>();
 
-  constructor(ring: Ring, { protects }: { readonly protects: boolean }) {
-    [this.#ring, this.#server, this.#protects] = [ring, ring.at(0), protects];
+  constructor(
+    ring: Ring,
+    { protects, actor, localFolder }: Pick<ReusedNames, "protects"> & { actor: Actor; localFolder: string },
+  ) {
+    [this.#ring, this.#server, this.#protects, this.#localFolder] = [ring, ring.at(0), protects, localFolder];
+    this.#actor = actor.with({ server: this.#server, person: this.#server.owner });
     // The time of the history must not pass, so these get an old stamp.
     for (const name of oldPhotos) {
       const body = new TextEncoder().encode(name.padEnd(photoBytes));
@@ -128,21 +143,50 @@ class Home {
   }
 
   /** Returns whether there was room. */
-  async put(name: string, size = photoBytes): Promise<boolean> {
+  put(name: string, size = photoBytes): Promise<boolean> {
+    return this.#write(name, size, async (body) => {
+      const { status } = await this.#server.send(this.#server.owner, { method: "PUT", path: name, body });
+      return status < 300 ? "stored" : status === 507 ? "full" : `${status}`;
+    });
+  }
+
+  /** Replaces the only file of a folder with `ring sync`. */
+  async sync(folder: string): Promise<void> {
+    const [local, name] = [this.#localFolder + folder, `${folder}index.html`];
+    Deno.mkdirSync(local, { recursive: true });
+    await this.#write(name, sizeOf({ name }), async (body) => {
+      Deno.writeTextFileSync(this.#localFolder + name, body);
+      const { isOk, text } = await this.#actor.ring("sync", local, "--to", folder, "--yes");
+      return isOk ? "stored" : text.includes("no room left") ? "full" : text;
+    });
+  }
+
+  /** `send` returns "stored", "full", or another error. */
+  async #write(name: string, size: number, send: (body: string) => Promise<string>): Promise<boolean> {
     const body = `${++this.count}`.padEnd(size);
-    const { store, owner } = this.#server;
+    const { store } = this.#server;
     const bytes = store.summary().bytes + size;
     const isShort = bytes + store.versionBytes > bytesMax;
-    const mayRefuse = bytes + (this.#protects ? this.#lastCopies.length * (photoBytes + 1024) : 0) > bytesMax;
-    const { status } = await this.#server.send(owner, { method: "PUT", path: name, body });
-    if (status < 300) {
+    const freed = isOfSite({ name }) && this.#files.has(name) ? size : 0;
+    const mayRefuse =
+      this.#protectedFrom(name).reduce((sum, copy) => sum + sizeOf(copy) + 1024, bytes - freed) > bytesMax;
+    const outcome = await send(body);
+    if (outcome === "stored") {
       this.#end(name, { isDeleted: false });
       this.#files.set(name, hash("sha256", body));
       // The talk is the only new file that is overwritten, and the first write of all.
       if (this.#protects && this.count === 1) this.#originals.add(hash("sha256", body));
-    } else if (status !== 507 || !mayRefuse) this.findings.wrongDrops.push(`a write of ${name} gets ${status}`);
+    } else if (outcome !== "full" || !mayRefuse) this.findings.wrongDrops.push(`a write of ${name} gets ${outcome}`);
     await this.#checkCopies({ isShort });
-    return status < 300;
+    return outcome === "stored";
+  }
+
+  /** The copies that a write of this name may not evict. By default, it may evict its own older version. */
+  #protectedFrom(written: string): readonly Copy[] {
+    if (this.#protects !== undefined) return this.#protects ? this.#lastCopies : [];
+    return this.#lastCopies.filter(({ name, isDeleted, sha256 }) =>
+      name !== written || isDeleted || this.#originals.has(sha256)
+    );
   }
 
   async empty(name: string): Promise<void> {
@@ -201,7 +245,7 @@ class Home {
 
   /** The last copy of each name, and the originals. The flag also protects every deleted file. */
   get #lastCopies(): readonly Copy[] {
-    return this.#copies.filter((copy, _, all) =>
+    return this.#copies.filter((copy) => !isOfSite(copy)).filter((copy, _, all) =>
       this.#originals.has(copy.sha256) || (this.#protects && copy.isDeleted) ||
       all.findLast(({ name }) => name === copy.name) === copy
     );
@@ -215,7 +259,7 @@ class Home {
     const [gone, lost] = [this.#copies.filter(isGone), this.#lastCopies.filter(isGone)];
     this.#copies = this.#copies.filter((copy) => !gone.includes(copy));
     for (const { name } of lost) {
-      if (this.#protects || !isShort) this.findings.silentLosses.push(`the last copy of ${name} had to stay`);
+      if (this.#protects !== false || !isShort) this.findings.silentLosses.push(`the last copy of ${name} had to stay`);
     }
     if (lost.length === 0) return;
     await passTime(5);
@@ -228,4 +272,14 @@ class Home {
     }
     this.#reported = reported;
   }
+}
+
+/** Whether a name is in the site, whose history is not protected. */
+function isOfSite({ name }: Pick<Copy, "name">): boolean {
+  return name.startsWith("www/");
+}
+
+/** A synced file is larger than the tenth by which versions may exceed the quota. */
+function sizeOf({ name }: Pick<Copy, "name">): number {
+  return name.endsWith("/index.html") ? 2 * photoBytes : photoBytes;
 }

@@ -24,7 +24,7 @@ export const versionMutants: readonly Mutant[] = [
   {
     name: "a purge does not remove existing versions",
     file: "lib/storage/memory/memory_records.ts",
-    find: "this.#versions?.purge(purged, purgedBefore(record));",
+    find: "this.#versions?.purge(purged, record);",
     replace: "",
   },
   {

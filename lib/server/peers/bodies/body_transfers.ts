@@ -35,7 +35,7 @@ import { fullError } from "../../../storage/system/disk_error.ts";
 import { isStaged } from "../../../storage/versions/version_rules.ts";
 import type { Dialler } from "../dialler.ts";
 import type { MemberList } from "../member_list.ts";
-import { needAtOthers } from "./announced_need.ts";
+import { ReplacedFiles } from "./announced_need.ts";
 import { BodyConnections } from "./body_connections.ts";
 import { BodyFetches, type FetchTask, type Outcome } from "./body_fetches.ts";
 import { GrowingBody, type StoredBody } from "./growing_body.ts";
@@ -73,6 +73,7 @@ export interface Upload {
   /** See `NewBody`. */
   readonly following?: number | undefined;
   readonly forPreview?: true | undefined;
+  readonly replaces?: readonly string[] | undefined;
   /** The need for the next server. */
   readonly passed?: StagedNeed;
   readonly isInParts?: boolean | undefined;
@@ -111,6 +112,7 @@ export interface BodyTransfersOptions {
 /** Receives, sends and fetches the large bodies of one server. */
 export class BodyTransfers {
   readonly lists = new PieceLists();
+  readonly replaced: ReplacedFiles;
   readonly #options: BodyTransfersOptions;
   readonly #connections: BodyConnections;
   readonly #partialBodies: PartialBodies;
@@ -129,6 +131,7 @@ export class BodyTransfers {
     options.members.subscribe(this);
     this.#connections = new BodyConnections(options.dialler, options.refusals);
     this.#partialBodies = new PartialBodies(options.partialBodyMs);
+    this.replaced = new ReplacedFiles(options.store);
     this.#known = new KnownBytes(options.store);
     this.#fetches = new BodyFetches({
       known: this.#known,
@@ -157,9 +160,11 @@ export class BodyTransfers {
     if (size !== undefined && !isList) {
       // Refuses before a byte is read, or sent to the next server.
       const rest = size - (transfer?.offset ?? 0);
-      if (!store.canHold({ size: rest, following, isInParts })) throw fullError("write a body");
-      const passed = needAtOthers(store, { size: rest, following });
-      const fresh = { name: upload, size, following, forPreview: passed.forPreview, isInParts, passed };
+      const replaces = this.replaced.note(name, file);
+      if (!store.canHold({ size: rest, following, isInParts, replaces })) throw fullError("write a body");
+      // The other servers learn the names with the record.
+      const { replacing: _, ...passed } = this.replaced.needAtOthers(name, { size: rest, following });
+      const fresh = { name: upload, size, following, forPreview: passed.forPreview, isInParts, replaces, passed };
       if (transfer) return await this.#receiveTransfer(chunks, { ...fresh, transfer });
       const isPassedOn = !file.isKnown && !(isPart({ name }) && members.arePartsLagging);
       return { ...await this.receive(chunks, { ...fresh, visited: [], isPassedOn }), ...(isPassedOn && { upload }) };
@@ -216,7 +221,7 @@ export class BodyTransfers {
    * the store fails.
    */
   receive(chunks: AsyncIterable<Uint8Array>, upload: Upload, part?: GrowingBody): Promise<StoredBody> {
-    const { name, size, following, forPreview, isInParts } = upload;
+    const { name, size, following, forPreview, isInParts, replaces } = upload;
     if (size === 0) {
       this.#partialBodies.abandon(name);
       this.#sendNothing(upload);
@@ -229,7 +234,8 @@ export class BodyTransfers {
     }
     if (upload.label !== undefined) this.#partialBodies.dropFile(upload.label);
     const isRead = this.#receivers(upload).length > 0;
-    const body = part ?? new GrowingBody(this.#options.store, { isRead, size, following, forPreview, isInParts });
+    const body = part ??
+      new GrowingBody(this.#options.store, { isRead, size, following, forPreview, isInParts, replaces });
     const received = this.#receive(chunks, body, upload);
     const arrival = { upload, body, received, isAwaited: false };
     this.#arrivals.set(name, arrival);

@@ -1,0 +1,76 @@
+/** A step in which a folder with secrets is uploaded to a new ring, and then moved or copied into its site. */
+import { dirname } from "node:path";
+import type { Actor } from "../actor.ts";
+import { Ring, type Server } from "../servers.ts";
+import type { StepKind } from "./step.ts";
+
+const secrets = [".env", "keys/pass.kdbx"];
+const repository = ".git/HEAD";
+const paths = ["letter.txt", "node_modules/a.js", ...secrets, repository];
+
+/** The destinations, by who can read them. */
+const folders = { nobody: "Archive/", guests: "Album/old/", visitors: "www/old/" };
+
+interface StoredArchive {
+  readonly command: "put" | "sync";
+  readonly readers: keyof typeof folders;
+  /** How a private folder gets into the site afterwards. */
+  readonly next: "move" | "MOVE" | "COPY";
+}
+
+/** The ring of the history stays as it is. */
+export const storedArchive: StepKind<StoredArchive> = {
+  weight: 1,
+  choose: (dice) => ({
+    command: dice.pick(["put", "sync"] as const),
+    readers: dice.pick(["nobody", "nobody", "guests", "visitors"] as const),
+    next: dice.pick(["move", "MOVE", "COPY"] as const),
+  }),
+  plan: (step, { actor, setup }) =>
+    setup.hasBreaks ? undefined : {
+      async run() {
+        actor.say("# in a new ring with a share link to Album/:");
+        await using ring = await Ring.start({ servers: 1, site: "www/" });
+        const server = ring.at(0);
+        const owner = actor.with({ server, person: server.owner });
+        const wrongExclusions = await Array.fromAsync(play(owner, { ...step, local: `archive${step.id}/` }));
+        actor.server.crashes.push(...server.crashes);
+        return { isOk: true, text: "", wrongExclusions };
+      },
+    },
+};
+
+async function* play(
+  owner: Actor,
+  { command, readers, next, local }: StoredArchive & { readonly local: string },
+): AsyncGenerator<string> {
+  const [{ server }, folder] = [owner, folders[readers]];
+  for (const path of paths) {
+    Deno.mkdirSync(dirname(local + path), { recursive: true });
+    Deno.writeTextFileSync(local + path, path);
+  }
+  await owner.http({ method: "PUT", path: "Album/a.jpg", body: "a" });
+  await owner.ring("key", "add", "guest", "--link", "--read", "Album/");
+  const { isOk } = await owner.ring(command, local, "--to", folder);
+  const stored = await findStored(server, folder);
+  if (readers !== "nobody") {
+    for (const path of [...secrets, repository]) if (stored.includes(path)) yield `${readers} read ${folder}${path}`;
+    if (isOk && command === "put" && readers === "guests") yield "put succeeds, although it has left out files";
+    return;
+  }
+  if (!isOk) yield `${command} into a private folder fails`;
+  for (const path of paths) {
+    if (!stored.includes(path) && (command === "put" || path !== repository)) yield `${command} leaves out ${path}`;
+  }
+  if (next === "move") await owner.ring("move", folder, folders.visitors);
+  else await owner.http({ method: next, path: folder, fields: { destination: `/${folders.visitors}` } });
+  for (const path of await findStored(server, folders.visitors)) {
+    if ([...secrets, repository].includes(path)) yield `${next} has published ${path}`;
+  }
+}
+
+/** The paths that the ring has in a folder. */
+async function findStored(server: Server, folder: string): Promise<readonly string[]> {
+  const records = await server.ask(server.owner, (client) => Array.fromAsync(client.list(folder)));
+  return (records ?? []).map(({ name }) => name.slice(folder.length));
+}
