@@ -13,11 +13,8 @@ export const droppedFoldersMax = 100;
 /** The most entries in the log of sent notifications. */
 export const sentEntriesMax = 200;
 
-/** The most lasting flags of a server (`lib/server/health/lasting_flags.ts`). */
+/** The most lasting flags of a server (`lib/server/start/lasting_flags.ts`). */
 export const flagsMax = 64;
-
-/** The lasting flags whose loss is a problem. */
-export const watchedFlags = ["domain", "notify", "keep-versions", "keep-at-least"] as const;
 
 /** The most domains of a server: more than a certificate can have names. */
 export const domainsMax = 128;
@@ -46,7 +43,6 @@ export const problemKinds = [
   "domain",
   "authority",
   "port",
-  "flag",
   "webhook",
   "unwatched",
   "room",

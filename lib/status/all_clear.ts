@@ -18,7 +18,7 @@ interface End {
 }
 
 /** The sentences for the problems of one server, by their kinds. */
-const ofServer: Readonly<Record<string, (server: Holding, key: string) => string>> = {
+const ofServer: Readonly<Record<string, (server: Holding) => string>> = {
   gone: ({ name }) => `${name} is back`,
   left: ({ name }) => `${name} is back`,
   closed: ({ name }) => `The site port of ${name} is open again`,
@@ -35,8 +35,7 @@ const ofServer: Readonly<Record<string, (server: Holding, key: string) => string
   webhook: ({ name }) => `The webhook of ${name} accepts messages again`,
   unwatched: ({ name }) => `Another server now watches ${name}`,
   behind: ({ name }) => `${name} has caught up`,
-  flag: ({ name }, key) => `${name} has its --${flagIn(key)} again`,
-} satisfies { [Kind in ProblemKind]?: (server: Holding, key: string) => string };
+} satisfies { [Kind in ProblemKind]?: (server: Holding) => string };
 
 /** The same for the problems of the whole ring. */
 const ofRing: Readonly<Record<string, string>> = {
@@ -62,7 +61,7 @@ export function endOf(sent: SentProblem, { health, date }: { health: Health; dat
   }
   if (mayLast(sent, health)) return undefined;
   const server = health.servers.find(({ id }) => id === sent.server);
-  const title = sent.server === undefined ? ofRing[kind] : server && ofServer[kind]?.(server, key);
+  const title = sent.server === undefined ? ofRing[kind] : server && ofServer[kind]?.(server);
   if (title === undefined || isGivenUp(sent, health)) return {};
   return { allClear: { title, why: [server ? `Its state: ${server.text}. ` : "", describeRest(health)] } };
 }
@@ -96,14 +95,12 @@ function mayLast({ kind, server }: SentProblem, { problems, servers }: Health): 
 }
 
 /** Whether a problem has ended only because the ring no longer has a flag, a server, or a port that it has reached. */
-function isGivenUp({ kind, key, server }: SentProblem, { servers }: Health): boolean {
+function isGivenUp({ kind, server }: SentProblem, { servers }: Health): boolean {
   const own = servers.filter(({ id }) => id === server);
   const have = (some: readonly Holding[], flag: string) => some.some(({ flags }) => flags?.includes(flag));
   switch (kind) {
     case "closed":
       return !own.some(({ isSiteOpen }) => isSiteOpen);
-    case "flag":
-      return !have(own, flagIn(key));
     case "webhook":
       return !have(own, "notify");
     case "unwatched":
@@ -114,10 +111,6 @@ function isGivenUp({ kind, key, server }: SentProblem, { servers }: Health): boo
     default:
       return false;
   }
-}
-
-function flagIn(key: string): string {
-  return key.slice(key.lastIndexOf(" ") + 1);
 }
 
 function describeRest({ problems: { length } }: Health): string {

@@ -1,9 +1,13 @@
 /** The real servers of one history, and the requests that reach them. */
 import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
+import { parseFlags } from "../../lib/cli/flags/parse_flags.ts";
+import { readWithRemembered } from "../../lib/cli/server/remembered_flags.ts";
+import { serverFlags } from "../../lib/cli/server/server_flags.ts";
 import { RingClient } from "../../lib/client/client.ts";
 import { RingError } from "../../lib/client/ring_error.ts";
 import { privacyQuery } from "../../lib/files/access/ring_privacy.ts";
+import { optional } from "../../lib/protocol/field.ts";
 import { clientSecretIn } from "../../lib/protocol/internal_files/access_key.ts";
 import { privacyOf } from "../../lib/protocol/internal_files/privacy.ts";
 import type { Privacy, StatusAnswer } from "../../lib/protocol/requests.ts";
@@ -62,19 +66,24 @@ function ownerWith(secret: Secret): Person {
 /** The `--keep-versions` of servers in histories with troubles, in milliseconds. */
 export const yearMs = 365 * 86_400_000;
 
-/** The options of a start without some lasting flags. */
-function leaveOut({ notify, keepVersionsMs, ...options }: ServerOptions, names: readonly string[]): ServerOptions {
-  const hasNotify = notify !== undefined && !names.includes("notify");
-  const hasTime = keepVersionsMs !== undefined && !names.includes("keep-versions");
-  const given = [
-    ...hasNotify ? [{ name: "notify", texts: [notify.url] }] : [],
-    ...hasTime ? [{ name: "keep-versions", texts: [`${keepVersionsMs}ms`] }] : [],
-  ];
+/** The lasting flags of these options. A bare start has only those that the server in its folder remembers. */
+function withLasting(
+  { notify, keepVersionsMs, ...options }: ServerOptions,
+  { isBare }: { isBare: boolean },
+): ServerOptions {
+  const folder = options.dataDirectory?.(0);
+  if (folder === undefined || keepVersionsMs === undefined) return { ...options, ...optional("notify", notify) };
+  const words = isBare
+    ? []
+    : [`--keep-versions=${keepVersionsMs / 1000}s`, ...notify ? [`--notify=${notify.url}`] : []];
+  const variables = () => undefined;
+  const given = parseFlags(["--data", folder, ...words], serverFlags, variables);
+  const { options: read, lastingFlags } = readWithRemembered(given, { variables, isComplete: false });
   return {
     ...options,
-    ...(hasNotify && { notify }),
-    ...(hasTime && { keepVersionsMs }),
-    ...(notify && { lastingFlags: { given, ended: [] } }),
+    ...optional("notify", read.notify),
+    ...optional("keepVersionsMs", read.keepVersionsMs),
+    lastingFlags,
   };
 }
 
@@ -88,8 +97,10 @@ export class Server {
   /** When it was last started, in milliseconds since 1970. */
   startedAt = 0;
   owner: Person;
-  /** The lasting flags that its starts leave out. */
-  withoutFlags: readonly string[] = [];
+  /** Whether its starts leave out the lasting flags. */
+  isBare = false;
+  /** Whether it has never had `--notify`. */
+  lacksNotify = false;
   /** Whether it was started with `--private` since this was last reset. */
   hasFlaggedStart = false;
   #options: ServerOptions;
@@ -183,7 +194,7 @@ export class Server {
       this.#page = page;
     };
     const server = await startServer({
-      ...leaveOut(this.#options, this.withoutFlags),
+      ...withLasting(this.#options, this),
       ...(previous !== undefined && { previous }),
       onStore,
       onPage,
@@ -409,9 +420,7 @@ export class Ring implements AsyncDisposable {
 
   /** Whether a message can arrive: a running server has `--notify`, and the webhook accepts it. */
   get canSend(): boolean {
-    return this.live.some(({ name, withoutFlags }) =>
-      !withoutFlags.includes("notify") && this.webhook?.refuses(name) === false
-    );
+    return this.live.some(({ name, lacksNotify }) => !lacksNotify && this.webhook?.refuses(name) === false);
   }
 
   /** One of the running servers; any number names one. */
@@ -450,8 +459,8 @@ export class Ring implements AsyncDisposable {
 
   /** Starts a new, empty server, and does not wait for it. With `isAlone`, it starts a ring of its own. */
   async startNewcomer(
-    { isAlone = false, stall, withoutFlags = [], ...options }: {
-      withoutFlags?: readonly string[];
+    { isAlone = false, stall, lacksNotify = false, ...options }: {
+      lacksNotify?: boolean;
       isAlone?: boolean;
       isHidden?: boolean;
       bytesMax?: number;
@@ -460,7 +469,7 @@ export class Ring implements AsyncDisposable {
       stall?: Stall | undefined;
     } = {},
   ): Promise<Server> {
-    const server = await this.#startServer(options, { isAlone, stall, withoutFlags });
+    const server = await this.#startServer(options, { isAlone, stall, lacksNotify });
     this.servers.push(server);
     return server;
   }
@@ -485,8 +494,8 @@ export class Ring implements AsyncDisposable {
 
   async #startServer(
     options: Partial<Pick<ServerOptions, "bytesMax" | "keepAtLeastMs" | "port" | "isHidden">> = {},
-    { hasFlag = false, isAlone = false, stall, withoutFlags = [] }: {
-      withoutFlags?: readonly string[];
+    { hasFlag = false, isAlone = false, stall, lacksNotify = false }: {
+      lacksNotify?: boolean;
       hasFlag?: boolean;
       isAlone?: boolean;
       stall?: Stall | undefined;
@@ -516,12 +525,12 @@ export class Ring implements AsyncDisposable {
       ...(hasLittleRoom && { bytesMax: littleRoomBytes, siteReserveBytes: 0 }),
       ...(previous !== undefined && { previous: previous.address }),
       ...(hasHidden && reachable !== undefined && { isHidden: true }),
-      ...(this.webhook && { notify: { url: this.webhook.urlFor(`server ${number}`) } }),
+      ...(this.webhook && !lacksNotify && { notify: { url: this.webhook.urlFor(`server ${number}`) } }),
       ...(this.#setup.lacksCertificate && { authority: { directory: refusingAuthority } }),
       ...options,
     });
     server.faults.stall = stall;
-    server.withoutFlags = withoutFlags;
+    server.lacksNotify = lacksNotify;
     await server.start({ hasFlag });
     return server;
   }

@@ -45,12 +45,6 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
     "The webhook of b:4043 does not accept messages",
     2,
   ],
-  [
-    { condition: { since, missingFlags: [{ name: "domain", since: 1 }] } },
-    "flag",
-    "b:4043 was started without its --domain",
-    2,
-  ],
   [{ condition: { since, room: { freeBytes: 4, bytesInAll: 100 } } }, "room", "b:4043 is almost full", 2],
   [{ condition: { since, minCopies: 3 } }, "copies", "Fewer than 3 servers are live", 2],
   [{ without: "a" }, "apart", "b:4043 cannot reach a:4043", 2],

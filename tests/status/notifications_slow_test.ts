@@ -81,14 +81,11 @@ Deno.test("a server that catches up is sent only if that takes an hour", () => {
 Deno.test("a problem that is dismissed, hidden by another one, or given up gets no all-clear", () => {
   const withCondition = (fields: Partial<Difference["condition"]>) => withB({ condition: { since: {}, ...fields } });
   const clock = withCondition({ clock: { seconds: 600, side: "behind" } });
-  const flag = withCondition({ missingFlags: [{ name: "domain", since: 1 }] });
   const room = withCondition({ room: { freeBytes: 1, bytesInAll: 1000 } });
   const certificate = withCondition({ certificate: { hosts: "example.org" } });
   const cases: readonly (readonly [Ring, Ring, string[], Partial<HealthFacts>?])[] = [
     [clock, well, ["The clock of b:4043 agrees with the others again"]],
     [clock, clock, [], { isDismissed: () => true }],
-    [flag, withCondition({ flags: ["domain"] }), ["b:4043 has its --domain again"]],
-    [flag, well, []],
     [room, well, ["b:4043 has free disk space again"]],
     [room, withB({ readOnly: true }), ["b:4043 is full, and takes no new files"]],
     [certificate, well, ["No certificate is missing or overdue any more"]],

@@ -35,7 +35,7 @@ const conditions: readonly Partial<Condition>[] = [
   { certificate: { hosts: "a.org", until: now + dayMs } },
   { missingDomains: [{ name: "a.org", folder: "a/", since: 0, isRefused: true }] },
   { authorityConflict: { names: ["a.org"], servers: [{ id: "a", host: "ca.example" }] } },
-  { port: { usual: 8043, used: 8044 }, missingFlags: [{ name: "notify", since: 0 }] },
+  { port: { usual: 8043, used: 8044 } },
   { webhook: { state: "failing", failure: "status 404" } },
   { room: { freeBytes: 1, bytesInAll: 1000 } },
   { dropped: { since: 0, lastAt: 0, count: 1, names: ["a"] } },

@@ -46,7 +46,7 @@ export interface Flag<Options extends object = object> {
   readonly excludes?: readonly string[];
   /** An environment variable can set the flag, too (`variables.ts`). */
   readonly isVariable?: boolean;
-  /** A server notices if a start lacks this flag of the last one (`lib/server/health/lasting_flags.ts`). */
+  /** A server remembers the flag, until `--no-NAME` ends it (`lib/cli/server/remembered_flags.ts`). */
   readonly isLasting?: true;
   /** Reads the value, and returns the option that it sets. */
   readonly sets?: (value: FlagValue) => Partial<Options>;
@@ -67,30 +67,31 @@ export interface FlagTable {
   readonly groups: readonly FlagGroup[];
 }
 
+/** Where the flags of a command have come from. */
+interface Sources {
+  /** The flags that environment variables set. */
+  readonly fromVariables?: ReadonlySet<string>;
+  /** The flags of a server's last start. */
+  readonly remembered?: ReadonlySet<string>;
+  /** The lasting flags that `--no-NAME` or the value `false` of a variable ends. */
+  readonly ended?: ReadonlySet<string>;
+  /** The flag that has the argument of the command. */
+  readonly argumentName?: string;
+}
+
 /** The flags that were given on a command line, or by environment variables. */
 export class GivenFlags {
   readonly #table: FlagTable;
   readonly #values: ReadonlyMap<string, readonly string[]>;
-  readonly #fromVariables: ReadonlySet<string>;
+  readonly #sources: Sources;
   readonly #argumentName: string;
 
-  /**
-   * @param values The values by flag; a switch has none.
-   * @param fromVariables The flags that environment variables set.
-   * @param argumentName The flag that has the argument of the command.
-   */
-  constructor(
-    table: FlagTable,
-    values: ReadonlyMap<string, readonly string[]>,
-    { fromVariables = new Set(), argumentName = table.stem?.name ?? "" }: {
-      readonly fromVariables?: ReadonlySet<string>;
-      readonly argumentName?: string;
-    } = {},
-  ) {
+  /** @param values The values by flag; a switch has none. */
+  constructor(table: FlagTable, values: ReadonlyMap<string, readonly string[]>, sources: Sources = {}) {
     this.#table = table;
     this.#values = values;
-    this.#fromVariables = fromVariables;
-    this.#argumentName = argumentName;
+    this.#sources = sources;
+    this.#argumentName = sources.argumentName ?? table.stem?.name ?? "";
   }
 
   /** The words that are no flags: `a.txt` in `ring get a.txt`. There may be none. */
@@ -105,7 +106,46 @@ export class GivenFlags {
 
   /** The same flags, with the value of this one as the argument. */
   withArgument(argumentName: string): GivenFlags {
-    return new GivenFlags(this.#table, this.#values, { fromVariables: this.#fromVariables, argumentName });
+    return new GivenFlags(this.#table, this.#values, { ...this.#sources, argumentName });
+  }
+
+  /** The same flags, and those of a server's last start. */
+  withRemembered(flags: readonly { readonly name: string; readonly texts: readonly string[] }[]): GivenFlags {
+    const added = new Map(flags.map(({ name, texts }) => [name, texts]));
+    const sources = { ...this.#sources, remembered: new Set(added.keys()) };
+    return new GivenFlags(this.#table, new Map([...this.#values, ...added]), sources);
+  }
+
+  without(names: readonly string[]): GivenFlags {
+    return new GivenFlags(
+      this.#table,
+      new Map([...this.#values].filter(([name]) => !names.includes(name))),
+      this.#sources,
+    );
+  }
+
+  isRemembered(name: string): boolean {
+    return this.#sources.remembered?.has(name) === true;
+  }
+
+  /** Whether the user has ended a lasting flag. */
+  ends(name: string): boolean {
+    return this.#sources.ended?.has(name) === true;
+  }
+
+  /** @throws {UsageError} if one of these flags is given with one that it excludes, or without one that it needs. */
+  assertGoTogether(flags: readonly Flag[]): void {
+    for (const { name, needs = [], excludes = [] } of flags.filter(({ name }) => this.has(name))) {
+      const spelling = this.spelling(name);
+      const excluded = excludes.find((other) => this.has(other));
+      if (excluded !== undefined) {
+        throw this.error(`${spelling} and ${this.spelling(excluded)} cannot be given together`);
+      }
+      if (needs.length === 0 || needs.some((other) => this.has(other))) continue;
+      const isVariable = spelling === variableOf(name);
+      const others = needs.map((other) => isVariable ? variableOf(other) : `--${other}`).join(" or ");
+      throw this.error(`${spelling} can only be given together with ${others}`);
+    }
   }
 
   /** An error about this command line. */
@@ -126,7 +166,7 @@ export class GivenFlags {
 
   /** How the user has set a flag, for error messages: `--get`, `get` if the command stands for it, or `RING_PORT`. */
   spelling(name: string): string {
-    return this.#fromVariables.has(name) ? variableOf(name) : spellingOf(name, this.#table);
+    return this.#sources.fromVariables?.has(name) ? variableOf(name) : spellingOf(name, this.#table);
   }
 
   /**
@@ -159,9 +199,17 @@ export function flagsOf({ groups }: Pick<FlagTable, "groups">): readonly Flag[] 
  * @throws {UsageError} if a flag is unknown, repeated, lacks its value or does not go with another one, or if an
  * argument belongs to no flag.
  */
-export function parseFlags(args: readonly string[], table: FlagTable, variables: Variables = readVariable): GivenFlags {
+export function parseFlags(
+  words: readonly string[],
+  table: FlagTable,
+  variables: Variables = readVariable,
+): GivenFlags {
   const { command, stem } = table;
   const flags = [...(stem === undefined ? [] : [stem]), ...flagsOf(table)];
+  const endedBy = (word: string) =>
+    flags.find(({ name, isLasting }) => isLasting && word.replace(/^--?/, "-") === `-no-${name}`);
+  const args = words.filter((word) => endedBy(word) === undefined);
+  const ended = new Set(words.flatMap((word) => endedBy(word)?.name ?? []));
   const valued = flags.filter((flag) => flag.value !== undefined);
   const unknown: string[] = [];
   const parsed = parseArgs(normalizeArgs(args, { command, flags }), {
@@ -192,9 +240,13 @@ export function parseFlags(args: readonly string[], table: FlagTable, variables:
   const suggested = { command, flags: flagsOf(table) };
   if (unknown[0] !== undefined) throw unknownFlag(unknown[0], suggested);
   if (rest[0] !== undefined) throw unexpectedArgument(rest[0], suggested);
-  const set = readVariables(flags, { given, variables, command });
-  const all = new GivenFlags(table, new Map([...given, ...set]), { fromVariables: new Set(set.keys()) });
-  for (const flag of flags) if (all.has(flag.name)) assertGoTogether(flag, all, command);
+  const twice = [...ended].find((name) => given.has(name));
+  if (twice !== undefined) throw new UsageError(`--${twice} and --no-${twice} cannot be given together`, command);
+  const { values: set, off } = readVariables(flags, { given, ended, variables, command });
+  const sources = { fromVariables: new Set(set.keys()), ended: ended.union(off) };
+  const all = new GivenFlags(table, new Map([...given, ...set]), sources);
+  // A server checks its lasting flags together with those that it remembers.
+  all.assertGoTogether(flags.filter(({ isLasting }) => !isLasting));
   return all;
 }
 
@@ -262,19 +314,6 @@ function assertValues(
     `The value of ${flag} is in curly quotes; use straight ones: ${JSON.stringify(straight)}`,
     command,
   );
-}
-
-function assertGoTogether({ name, needs = [], excludes = [] }: Flag, given: GivenFlags, command: string): void {
-  const spelling = given.spelling(name);
-  const excluded = excludes.find((other) => given.has(other));
-  if (excluded !== undefined) {
-    const other = given.spelling(excluded);
-    throw new UsageError(`${spelling} and ${other} cannot be given together`, command);
-  }
-  if (needs.length === 0 || needs.some((other) => given.has(other))) return;
-  const isVariable = spelling === variableOf(name);
-  const others = needs.map((other) => isVariable ? variableOf(other) : `--${other}`).join(" or ");
-  throw new UsageError(`${spelling} can only be given together with ${others}`, command);
 }
 
 function unknownFlag(arg: string, { command, flags }: Known): UsageError {

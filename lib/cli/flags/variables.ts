@@ -4,7 +4,7 @@
  *
  * - A switch is `true` or `false`. Several values are separated by spaces.
  * - An empty variable counts as not set.
- * - The command line wins: a variable is ignored if its flag is given there, or a flag that excludes it.
+ * - The command line wins: a variable is ignored if its flag is given there, or a flag that excludes or ends it.
  * - Kubernetes sets `RING_PORT=tcp://10.0.0.1:4043` if there is a service with the name `ring`. Such a value is
  *   ignored.
  */
@@ -28,24 +28,26 @@ export function variableOf(name: string): string {
 }
 
 /**
- * The values of the flags that variables set, as the command line would give them.
+ * The values of the flags that variables set, as the command line would give them, and the switches that they turn off.
  *
  * @param given The flags on the command line.
+ * @param ended The flags that it ends with `--no-NAME`.
  * @throws {UsageError} if a switch is neither `true` nor `false`.
  */
 export function readVariables(
   flags: readonly Flag[],
-  { given, variables, command }: {
+  { given, ended, variables, command }: {
     readonly given: ReadonlyMap<string, unknown>;
+    readonly ended: ReadonlySet<string>;
     readonly variables: Variables;
     readonly command: string;
   },
-): ReadonlyMap<string, readonly string[]> {
+): { readonly values: ReadonlyMap<string, readonly string[]>; readonly off: ReadonlySet<string> } {
   const excluded = new Set(flags.flatMap(({ name, excludes = [] }) => {
     if (given.has(name)) return excludes;
     return excludes.some((other) => given.has(other)) ? [name] : [];
-  }));
-  const values = new Map<string, readonly string[]>();
+  })).union(ended);
+  const [values, off] = [new Map<string, readonly string[]>(), new Set<string>()];
   for (const flag of flags.filter(({ isVariable }) => isVariable)) {
     const { name, needs = [] } = flag;
     const text = variables(variableOf(name))?.trim() ?? "";
@@ -55,8 +57,9 @@ export function readVariables(
     if (text === "" || isIgnored || linkedAddress.test(text)) continue;
     if (flag.value !== undefined) values.set(name, flag.many ? text.split(/\s+/) : [text]);
     else if (readSwitch(text, { name, command })) values.set(name, []);
+    else off.add(name);
   }
-  return values;
+  return { values, off };
 }
 
 /** Whether a variable turns a switch on. `lib/cli/start/reach.ts` reads RING_PUBLIC in the same way. */

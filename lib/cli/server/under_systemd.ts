@@ -16,7 +16,7 @@ const aliveMs = 10_000;
 const log = logger("server");
 
 /** Whether this process is the service of the machine, whatever its unit says. */
-function isService(): boolean {
+export function isService(): boolean {
   return Deno.build.os === "linux" && ifFound(() => Deno.cwd()) === serviceFolder;
 }
 

@@ -9,10 +9,12 @@
  * 5. Prints the problems of the ring. They do not change the exit code: a failure means that nothing was installed.
  */
 import { printable, quotePath, quoteText } from "../../protocol/records/name.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { readVariable } from "../../runtime/permissions.ts";
 import { mayAsk } from "../../runtime/question.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
-import { describeFlags, findMissingFlags, findNotedTexts, flagsPathIn } from "../../server/health/lasting_flags.ts";
+import { type LastingFlag, ServerError } from "../../server/options.ts";
+import { describeFlags, readLastingFlags } from "../../server/start/lasting_flags.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { exists, readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -67,13 +69,15 @@ export async function installServer(
     [unitFile, hasPackageUnit ? undefined : fixedUnit(program)],
     [dropInFile, foldersDropIn(writtenFolders(command, "/"))],
   ]);
+  const data = dataFolderOf(command);
+  const ended = findRecorded(data).filter(({ name, missingSince }) =>
+    missingSince === undefined && !command.lastingFlags.some((flag) => flag.name === name)
+  );
   const startedAt = Math.floor(Date.now() / 1000);
   writeFiles(after);
   const hadLeft = exists(leftFile);
   if (hadLeft) Deno.removeSync(leftFile);
-  const data = dataFolderOf(command);
   const hasJoined = isNewcomer(command) && (data === undefined || !isServerFolder(data));
-  using ended = data === undefined ? undefined : endFlags(data, command);
   if (systemctl("enable", "--quiet", "ring") && systemctl("restart", "ring")) {
     // A server in memory joins at each start.
     if (data !== undefined && command.invitation !== undefined) {
@@ -81,7 +85,7 @@ export async function installServer(
     }
     const print = (line: string) => context.printExactly(line);
     print(`the service runs with the settings in ${settingsFile}; sudo ring status shows its ring`);
-    if (ended !== undefined) print(`it no longer has ${ended.text}`);
+    if (ended.length > 0) print(`it no longer has ${printable(describeFlags(ended))}`);
     if (warning !== undefined) context.warn(warning);
     return await printServiceHealth(print, {
       hasJoined,
@@ -93,7 +97,6 @@ export async function installServer(
   const reason = lastError(startedAt);
   systemctl(...before.get(unitFile) === undefined && !hasPackageUnit ? ["disable", "--now"] : ["stop"], "ring");
   writeFiles(before);
-  ended?.undo();
   if (hadLeft) writePrivateFile(leftFile, "");
   const outcome = wasActive && systemctl("start", "ring")
     ? "It runs with its former settings"
@@ -118,8 +121,8 @@ export function chooseSettings(saved: string, args: readonly string[]) {
   const [before, after] = [addressesIn(parseSettings(saved)), addressesIn(variables)];
   const isNamed = args.some((word) => /^--?domain(=|$)/.test(word)) || Boolean(readVariable(variableOf("domain")));
   const given = isNamed ? domainsIn(merged) : followAddress(domainsIn(merged), { before, after });
-  // The server may have run by hand, or from a printed unit. If no domain is left, `endFlags` names these.
-  const noted = data === undefined || given.length === 0 ? [] : findNotedTexts(data, "domain");
+  // The server may have run by hand, or from a printed unit. If no domain is left, the installation names these.
+  const noted = given.length === 0 ? [] : findRecorded(data).find(({ name }) => name === "domain")?.texts ?? [];
   const former = [...noted, ...domainsIn(saved)];
   const { domains, warning } = chooseDomains(given, { former, canAsk: mayAsk() });
   const flags = domains.map((text) => `--domain=${text}`);
@@ -130,21 +133,9 @@ function domainsIn(settings: string): readonly string[] {
   return parseSettings(settings).get(variableOf("domain"))?.match(/\S+/g) ?? [];
 }
 
-/**
- * Sets the server's note of its lasting flags aside, if the command lacks some. So it raises no alarm for them. The
- * file is renamed, as a new one would belong to root.
- */
-function endFlags(data: string, { lastingFlags }: ServeCommand) {
-  const flags = findMissingFlags(data, lastingFlags);
-  if (flags.length === 0) return undefined;
-  const path = flagsPathIn(data);
-  const aside = `${path}.ended`;
-  Deno.renameSync(path, aside);
-  return {
-    text: printable(describeFlags(flags)),
-    undo: () => Deno.renameSync(aside, path),
-    [Symbol.dispose]: () => ifFound(() => Deno.removeSync(aside)),
-  };
+/** The lasting flags of the server's last start. The settings replace them, so a damaged file does not matter. */
+function findRecorded(data: string | undefined): readonly LastingFlag[] {
+  return (data === undefined ? undefined : ignoring([ServerError], () => readLastingFlags(data))) ?? [];
 }
 
 /**

@@ -70,7 +70,7 @@ export function reachOf(
       : [],
     ...hostsOfFlags(flags),
     ...hostsOfServers(flags, machine),
-    ...command === "server" ? hostsOfFormerFlags(flags, machine) : [],
+    ...command === "server" ? hostsOfLastingFlags(flags, machine) : [],
     hostsOfJoinedRings(machine),
   ];
   return {
@@ -115,8 +115,8 @@ function hostsOfFlags(flags: Flags): readonly Hosts[] {
   ];
 }
 
-/** The hosts in the flags that a server may get again at a terminal (`lib/server/health/lasting_flags.ts`). */
-function hostsOfFormerFlags(flags: Flags, machine: Surroundings): readonly Hosts[] {
+/** The hosts in the flags that a server remembers (`lib/server/start/lasting_flags.ts`). */
+function hostsOfLastingFlags(flags: Flags, machine: Surroundings): readonly Hosts[] {
   return foldersOf(flags, { machine, parents: ["ring-data"] }).flatMap((folder) => {
     try {
       const noted: { name: string; texts: unknown[] }[] =

@@ -5,7 +5,7 @@ import {
   parseServerCommand,
   type ServeCommand,
   serverOptions,
-  warningsAboutMinutes,
+  warningsAboutRetention,
 } from "../../../lib/cli/server/server_flags.ts";
 import type { Variables } from "../../../lib/cli/flags/variables.ts";
 import { formatInvitation } from "../../../lib/protocol/wire/invitation.ts";
@@ -301,7 +301,7 @@ Deno.test("--domain and --tls-cert cannot be given together", () => {
 Deno.test("--keep-versions 6m is minutes with a warning, and --keep-at-least cannot be longer", () => {
   const { options, lastingFlags } = parseServerCommand(["--keep-versions", "6m", "--keep-at-least", "500ms"]);
   assertEquals(options.keepVersionsMs, 6 * 60_000);
-  assertEquals(warningsAboutMinutes(lastingFlags), [
+  assertEquals(warningsAboutRetention({ ...parseServerCommand([]), options, lastingFlags }), [
     "--keep-versions 6m means minutes. If you mean months, use --keep-versions 180d",
   ]);
   assertThrows(() => parseServerCommand(["--keep-versions", "1d", "--keep-at-least", "7d"]), UsageError, "longer");

@@ -6,7 +6,7 @@ import { eventually } from "../../support/eventually.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 
 testOnMachine(
-  "a server names the flags of the others when it joins, and its own when it lacks them",
+  "a server names the flags of the others when it joins, and remembers its own",
   async (machine) => {
     Deno.writeTextFileSync(machine.path("secret"), Secret.generate(), { mode: 0o600 });
     const secret = ["--secret-file", "secret"];
@@ -15,13 +15,23 @@ testOnMachine(
     await eventually(() => second.stderr.includes("flags that this one lacks: --keep-versions\n"));
     await first.stop("SIGKILL");
     const again = await machine.startServer();
-    await eventually(() => again.stderr.includes("that it had before: --append-only --keep-versions 365d. If"));
+    await eventually(() => again.stderr.includes("remembers --append-only --keep-versions 365d from its last start"));
     // The command finds the file of the secret in the server's folder.
-    const { code, stdout } = await machine.run(["status", "--check"]);
-    assertMatch(stdout, /was started without its --keep-versions/);
-    assertEquals(code, 1);
+    assertEquals((await machine.run(["put", "-", "--as", "a"], { stdin: "a" })).code, 0);
+    const headers = { authorization: `Bearer ${Deno.readTextFileSync(machine.path("secret"))}` };
+    const response = await fetch(`http://${machine.ip}:${again.port}/a`, { method: "DELETE", headers });
+    assertMatch(await response.text(), /append-only/);
   },
 );
+
+testOnMachine("a start that fails because of a remembered flag names it, and how to drop it", async (machine) => {
+  Deno.writeTextFileSync(machine.path("ca.pem"), "-----BEGIN CERTIFICATE-----\n");
+  const first = await machine.startServer(["--notify", `http://${machine.ip}:1/`, "--notify-ca", "ca.pem"]);
+  await first.stop("SIGTERM");
+  Deno.removeSync(machine.path("ca.pem"));
+  assertMatch((await machine.run(["server"])).stderr, /remembers --notify-ca \S+ from .* add --no-notify-ca\n$/);
+  await machine.startServer(["--no-notify-ca"]);
+});
 
 testOnMachine("--site in the folder of a first try makes no secret, and advises an empty folder", async (machine) => {
   const tried = await machine.startServer();

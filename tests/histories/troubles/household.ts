@@ -17,7 +17,6 @@ export const texts = {
   missing: "files were only on a forgotten server",
   backup: "the backup is late, or has failed",
   rebuilt: ({ name }: Server) => `the database of ${name} was rebuilt`,
-  flags: ({ name }: Server) => `${name} has lost its flags`,
   unwatched: ({ name }: Server) => `only ${name} has --notify`,
   mirror: "the mirror transfers nothing",
 };
@@ -51,8 +50,6 @@ export class Household implements Disposable {
   firewall: Firewall | undefined;
   /** The mirror of a laptop that sleeps. It `isBroken` without its folder, or with a former secret. */
   mirror: { readonly seenAt: number; isBroken: boolean } | undefined;
-  /** The servers that were started without flags that they had. */
-  readonly forgetful = new Set<Server>();
   /** Whether servers have taken turns, and may know different things. */
   isSplit = false;
   /** Whether a forgotten server may have been the only one with the reports of backups, and with the dismissals. */
@@ -202,7 +199,7 @@ export class Household implements Disposable {
     return troubles;
   }
 
-  /** The troubles of the firewall, the webhook, the flags and the mirror. */
+  /** The troubles of the firewall, the webhook and the mirror. */
   *#ofSetup(): Generator<Trouble> {
     const { ring: { servers, live, webhook }, mirror, firewall } = this;
     if (firewall?.isInEffect) {
@@ -210,7 +207,7 @@ export class Household implements Disposable {
       const isSure = witnesses.some(({ isRunning }) => isRunning);
       yield { text: `the site port of ${server.name} is closed`, kinds: ["closed"], server, isSure };
     }
-    const senders = servers.filter(({ withoutFlags }) => !withoutFlags.includes("notify"));
+    const senders = servers.filter(({ lacksNotify }) => !lacksNotify);
     for (const server of senders) {
       if (senders.length === 1 && servers.length > 1) {
         yield { text: texts.unwatched(server), kinds: ["unwatched"], server, isSure: live.length === servers.length };
@@ -219,9 +216,6 @@ export class Household implements Disposable {
       if (refusedAt === undefined) continue;
       const isSure = server.isRunning && refusedAt >= server.startedAt && webhook?.refuses(server.name) === true;
       yield { text: `the webhook refuses ${server.name}`, kinds: ["webhook"], server, isSure };
-    }
-    for (const server of servers.filter((server) => this.forgetful.has(server))) {
-      yield { text: texts.flags(server), kinds: ["flag"], server, isSure: server.isRunning };
     }
     if (this.hasGivenUp && !this.#hasNotes) {
       yield { text: "a server has missed a dismissal", kinds: ["mirror", "backup"], isSure: false };

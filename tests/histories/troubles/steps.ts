@@ -168,7 +168,7 @@ const join: TroubleKind<{ readonly stall?: Stall; readonly lacksNotify?: true }>
       actor.say(`# start a new server${empty ? ` at the address of ${empty.name}` : ""}${stallText(stall)}`);
       if (lacksNotify) actor.say("# it has no --notify");
       const port = Number(empty?.address.split(":")[1] ?? 0);
-      await startAndMeet(await ring.startNewcomer({ stall, port, withoutFlags: lacksNotify ? ["notify"] : [] }), home);
+      await startAndMeet(await ring.startNewcomer({ stall, port, lacksNotify }), home);
       home.knowList.clear();
       for (const text of ring.servers.map(texts.unwatched)) noteWorse(text, { home, status });
     },
@@ -363,11 +363,11 @@ const idle: TroubleKind<{ readonly minutes: number }> = {
     await passLongTime(minutes * 60_000);
     if (wasLate !== home.isBackupLate) noteWorse(texts.backup, { home, status });
     const hasty = home.ring.live.find((server) =>
-      home.forgetful.has(server) && !home.dismissed.has(texts.flags(server)) &&
+      server.isBare &&
       server.store.versionsExpired > Date.now() - yearMs
     );
     if (hasty !== undefined) {
-      return { wrong: `${hasty.name} lets versions expire early, and nobody has dismissed that` };
+      return { wrong: `${hasty.name} has forgotten --keep-versions, and lets versions expire early` };
     }
     return { lastedMs: minutes * 60_000 };
   },
@@ -413,7 +413,7 @@ const switchToken: TroubleKind = {
 const mistypeWebhook: TroubleKind = {
   weight: 1,
   plan: (_, { home, home: { ring: { webhook } }, actor, actor: { server } }) =>
-    !webhook || !home.isCalm || server.withoutFlags.includes("notify") ? undefined : async () => {
+    !webhook || !home.isCalm || server.lacksNotify || server.isBare ? undefined : async () => {
       actor.say(`# restart ${server.name} with another --notify; the webhook is down`);
       await server.stop();
       webhook.isDown = true;
@@ -423,18 +423,14 @@ const mistypeWebhook: TroubleKind = {
     },
 };
 
-/** Restarts a server without its lasting flags, or with them again. */
+/** Restarts a server without its lasting flags, or with them again. It has to remember them. */
 const switchFlags: TroubleKind = {
   weight: 3,
-  plan: (_, { home, actor, actor: { server }, status }) =>
+  plan: (_, { home, actor, actor: { server } }) =>
     !home.isWhole ? undefined : async () => {
-      const isBare = server.withoutFlags.length === 0;
-      actor.say(`# restart ${server.name} ${isBare ? "without" : "with"} --notify and --keep-versions`);
+      server.isBare = !server.isBare;
+      actor.say(`# restart ${server.name} ${server.isBare ? "without" : "with"} --notify and --keep-versions`);
       await server.stop();
-      server.withoutFlags = isBare ? ["notify", "keep-versions"] : [];
-      if (isBare) home.forgetful.add(server);
-      else home.forgetful.delete(server);
-      noteWorse(texts.flags(server), { home, status });
       await startAndMeet(server, home);
       await passTime(2000);
     },
@@ -477,7 +473,7 @@ const dismiss: TroubleKind = {
   plan({ id }, { home, actor, actor: { server } }) {
     const troubles = home.truth.troubles.filter(({ kinds, isSure, isDismissed }) =>
       isSure && !isDismissed &&
-      kinds.some((kind) => ["lost", "missing", "rebuilt", "backup", "mirror", "flag", "closed"].includes(kind))
+      kinds.some((kind) => ["lost", "missing", "rebuilt", "backup", "mirror", "closed"].includes(kind))
     );
     const trouble = troubles[id % troubles.length];
     if (trouble === undefined || !home.isCalm) return undefined;

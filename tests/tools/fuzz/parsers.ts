@@ -12,7 +12,7 @@ import { withPreviewAsPhoto } from "../../../lib/files/photos/heic_preview.ts";
 import { Redirects } from "../../../lib/files/site/redirects.ts";
 import { headersProblem, SiteHeaders } from "../../../lib/files/site/site_headers.ts";
 import { decodeText } from "../../../lib/runtime/text.ts";
-import { findMissingFlags } from "../../../lib/server/health/lasting_flags.ts";
+import { readLastingFlags } from "../../../lib/server/start/lasting_flags.ts";
 import { Random } from "../../../lib/simulator/random.ts";
 import { BytesReader } from "../../../lib/storage/body.ts";
 import { Selection } from "../../../lib/sync/folder/selection.ts";
@@ -44,7 +44,7 @@ export const parsers: Readonly<Record<string, Parser>> = {
   async "the settings in a data folder"(given, folder) {
     const [name = "", text = ""] = given.random.pick(savedSettings) ?? [];
     Deno.writeFileSync(`${folder}/${name}`, mutateText(text, given));
-    await allowNamedProblem(() => [readSettings(folder), findMissingFlags(folder, { given: [], ended: [] })]);
+    await allowNamedProblem(() => [readSettings(folder), readLastingFlags(folder)]);
     Deno.removeSync(`${folder}/${name}`);
   },
   async "a photo or a video"({ random }) {

@@ -1,0 +1,105 @@
+/**
+ * Adds the lasting flags of a server's last start to a command that lacks them (`lib/server/start/lasting_flags.ts`).
+ *
+ * A new value or `--no-NAME` ends one. So does the end of a flag that it needs, and a flag that excludes it, as
+ * `--tls-cert` excludes `--domain`. `--no-http` only suspends flags, as the next start may serve HTTP again.
+ */
+import { printable } from "../../protocol/records/name.ts";
+import { ignoring } from "../../runtime/errors.ts";
+import { type LastingFlag, ServerError } from "../../server/options.ts";
+import { describeFlags, readLastingFlags } from "../../server/start/lasting_flags.ts";
+import { LocalError } from "../../sync/local_error.ts";
+import { UsageError } from "../errors.ts";
+import { type Flag, flagsOf, type GivenFlags } from "../flags/parse_flags.ts";
+import type { Variables } from "../flags/variables.ts";
+import { followAddress } from "./address_domains.ts";
+import { lastingRows, readServerFlags, type ServeCommand, serverFlags } from "./server_flags.ts";
+import { readSettings } from "./server_folder.ts";
+import { findHome } from "./server_home.ts";
+
+/** A command, and the flags that it has from the last start. */
+export interface RememberingCommand extends ServeCommand {
+  readonly remembered: readonly LastingFlag[];
+}
+
+/**
+ * Reads the flags of `ring server`. `isComplete` if they are the settings of a service or a container: these get only
+ * the retention that 1.4.0 has kept for them.
+ *
+ * @throws {UsageError} if the flags are not valid.
+ * @throws {ServerError} if the flags of the last start cannot be read.
+ */
+export function readWithRemembered(
+  given: GivenFlags,
+  { variables, isComplete }: { readonly variables: Variables; readonly isComplete: boolean },
+): RememberingCommand {
+  const bare = readServerFlags(given.without(lastingRows.map(({ name }) => name)), variables);
+  const { folder } = findHome(bare) ?? {};
+  const kept = folder === undefined ? [] : findKept(given, { folder, command: bare, isComplete });
+  const remembered = kept.filter(({ name }) => !isExcludedBy("no-http", { name, given }));
+  try {
+    const command = readServerFlags(given.withRemembered(remembered), variables);
+    const own = command.lastingFlags.filter(({ name }) => given.has(name));
+    return { ...command, lastingFlags: [...own, ...kept], remembered };
+  } catch (error) {
+    throw explainRemembered(error, remembered);
+  }
+}
+
+/** The recorded flags that a command neither replaces nor ends. */
+function findKept(
+  given: GivenFlags,
+  { folder, command, isComplete }: { folder: string; command: ServeCommand; isComplete: boolean },
+): readonly LastingFlag[] {
+  const ending = flagsOf(serverFlags).filter(({ name }) => name !== "no-http");
+  const left = readRecorded(folder, { isComplete }).filter(({ name }) =>
+    !given.has(name) && !given.ends(name) && !ending.some((other) => isExcludedBy(other.name, { name, given }))
+  );
+  const before = readSettings(folder);
+  const after = { ip: command.options.ip ?? before.ip, advertise: command.options.advertise ?? before.advertise };
+  const hasSavedCertificate = before.tls !== undefined && command.options.ip === undefined;
+  const has = (name: string) =>
+    given.has(name) || left.some((flag) => flag.name === name) || (name === "tls-cert" && hasSavedCertificate);
+  const isUsable = (row: Flag | undefined) => row?.isLasting && (row.needs?.some(has) ?? true);
+  return left.filter(({ name }) => isUsable(rowOf(name))).map((flag) =>
+    flag.name === "domain" ? { ...flag, texts: followAddress(flag.texts, { before, after }) } : flag
+  );
+}
+
+function readRecorded(folder: string, { isComplete }: { readonly isComplete: boolean }): readonly LastingFlag[] {
+  if (!isComplete) return readLastingFlags(folder);
+  const recorded = ignoring([ServerError], () => readLastingFlags(folder)) ?? [];
+  return recorded.filter(({ missingSince }) => missingSince !== undefined);
+}
+
+/** Whether the flag `other` is given, and cannot go with the flag `name`. */
+function isExcludedBy(other: string, { name, given }: { name: string; given: GivenFlags }): boolean {
+  return given.has(other) && Boolean(rowOf(name)?.excludes?.includes(other) || rowOf(other)?.excludes?.includes(name));
+}
+
+function rowOf(name: string): Flag | undefined {
+  return flagsOf(serverFlags).find((flag) => flag.name === name);
+}
+
+/** The sentence that a server prints about the flags that it remembers. */
+export function describeRemembered(flags: readonly LastingFlag[]): string {
+  const remedy = flags.length === 1 ? "To drop it, add" : "To drop one, add a flag such as";
+  return `This server remembers ${printable(describeFlags(flags))} from its last start. ${remedy} --no-${
+    flags[0]?.name
+  }`;
+}
+
+/** Adds to the error of a start which flag or file in it is a remembered one, and how to drop that. */
+export function explainRemembered(error: unknown, remembered: readonly LastingFlag[]): unknown {
+  if (!(error instanceof UsageError || error instanceof ServerError || error instanceof LocalError)) return error;
+  const { message } = error;
+  const mentioned = Array.from(message.matchAll(/--([a-z\d-]+)/g), ([, name]) => name);
+  const named = remembered.filter(({ name, texts }) =>
+    mentioned.includes(name) || (rowOf(name)?.value === "FILE" && texts.some((path) => message.includes(path)))
+  );
+  // A domain changes the defaults of the HTTP ports.
+  const isAboutPort = mentioned.some((name) => name?.endsWith("http-port") || name === "plain-port");
+  const causes = named.length === 0 && isAboutPort ? remembered.filter(({ name }) => name === "domain") : named;
+  if (causes.length > 0) error.message += `. ${describeRemembered(causes)}`;
+  return error;
+}

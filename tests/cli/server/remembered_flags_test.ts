@@ -1,0 +1,130 @@
+/** A start that lacks lasting flags of the last one. */
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { UsageError } from "../../../lib/cli/errors.ts";
+import { parseFlags } from "../../../lib/cli/flags/parse_flags.ts";
+import { describeRemembered, explainRemembered, readWithRemembered } from "../../../lib/cli/server/remembered_flags.ts";
+import { parseServerCommand, serverFlags } from "../../../lib/cli/server/server_flags.ts";
+import { mergeSettings } from "../../../lib/cli/service/install_service.ts";
+import { reachOf } from "../../../lib/cli/start/reach.ts";
+import { ServerError } from "../../../lib/server/options.ts";
+import { describeFlags, flagsPathIn, LastingFlags } from "../../../lib/server/start/lasting_flags.ts";
+import { testInDirectory } from "../../storage/in_directory.ts";
+
+const dayMs = 86_400_000;
+const all = "--append-only --domain a.example b.example=b/ --agree --max-bytes 1GB --keep-versions 365d " +
+  "--notify https://hook.example/TOKEN";
+
+/** Starts with these flags, and gets into a ring. `has` describes the flags that it remembers. */
+function start(folder: string, line = "", { isComplete = false, environment = new Map<string, string>() } = {}) {
+  Deno.writeTextFileSync(`${folder}/ring.lock`, "");
+  const variables = (name: string) => environment.get(name);
+  const given = parseFlags(["--data", folder, ...line.split(" ").filter(Boolean)], serverFlags, variables);
+  const command = readWithRemembered(given, { variables, isComplete });
+  new LastingFlags(folder, { ...command.options, lastingFlags: command.lastingFlags }).noteRing();
+  return { ...command, has: describeFlags(command.remembered) };
+}
+
+testInDirectory("each start without flags has the options of the first, and prints no webhook", (folder) => {
+  const { options, authority } = start(folder, all);
+  for (const again of [start(folder), start(folder)]) {
+    assertEquals([again.options, again.authority, again.isPublic], [options, authority, true]);
+    assertStringIncludes(describeRemembered(again.remembered), "--keep-versions 365d --notify from its last start");
+  }
+});
+
+for (
+  const [line, now, later = now] of [
+    ["--no-append-only", "--domain a.example --agree"],
+    ["-no-domain", "--append-only"],
+    ["--tls-cert c --tls-key k", "--append-only"],
+    ["--domain c.example", "--append-only --agree", "--domain c.example --append-only --agree"],
+    ["--http2", "--append-only --domain a.example --agree", "--http2 --append-only --domain a.example --agree"],
+    ["--no-http", "", "--append-only --domain a.example --agree"],
+  ]
+) {
+  testInDirectory(`after ${line}, a server remembers ${later}`, (folder) => {
+    start(folder, "--append-only --domain a.example --agree");
+    assertEquals([start(folder, line).has, start(folder).has], [now, later]);
+  });
+}
+
+testInDirectory("a variable ends a flag with false, and --no-… overrides a variable", (folder) => {
+  start(folder, "--append-only --min-copies 2");
+  const environment = new Map([["RING_APPEND_ONLY", "false"], ["RING_MIN_COPIES", "3"]]);
+  assertEquals(start(folder, "--no-min-copies", { environment }).lastingFlags, []);
+  assertEquals(start(folder).has, "");
+});
+
+testInDirectory("flags are checked together with the remembered ones", (folder) => {
+  assertThrows(() => start(folder, "--http2"), UsageError, "only be given together with --domain");
+  assertThrows(() => start(folder, "--hsts 1d --no-hsts"), UsageError, "cannot be given together");
+  start(folder, "--domain 10.0.0.1 --agree --acme https://ca.example/ --keep-at-least 7d");
+  assertThrows(() => start(folder, "--no-acme"), UsageError, "To drop it, add --no-domain");
+  assertEquals(start(folder, "--keep-versions 1d").options.keepAtLeastMs, 7 * dayMs);
+});
+
+testInDirectory("a taken port is put down to its remembered flag, or else to the domain", (folder) => {
+  start(folder, "--domain a.example --agree --http-port 8443");
+  const { remembered } = start(folder);
+  for (const [flag, ending] of [["http-port", "no-http-port"], ["plain-port", "no-domain"], ["port", "port"]]) {
+    const error = new ServerError("address", `The port is taken; choose another with --${flag}`);
+    assert(String(explainRemembered(error, remembered)).endsWith(` --${ending}`), error.message);
+  }
+});
+
+testInDirectory("the settings of a service or a container are complete", (folder) => {
+  start(folder, all);
+  assertEquals([start(folder, "--min-copies 2", { isComplete: true }).has, start(folder).has], ["", "--min-copies 2"]);
+});
+
+Deno.test("--no-… removes a flag from the settings of a service, with those that need it", () => {
+  const settings = 'RING_APPEND_ONLY="true"\nRING_DOMAIN="a.example"\nRING_AGREE="true"\n';
+  const merged = mergeSettings(settings, { args: ["--no-domain"], folder: "/", variables: () => undefined });
+  assertEquals(merged, 'RING_APPEND_ONLY="true"\n');
+});
+
+for (
+  const [days, atLeastDays, has] of [
+    [365, 7, "--keep-versions 365d --keep-at-least 7d"],
+    [1, 0, ""],
+  ] as const
+) {
+  testInDirectory(`of the flags that 1.4.0 has missed, only a retention in effect stays: ${days} d`, (folder) => {
+    const texts = { "append-only": [], "keep-versions": [`${days}d`], "keep-at-least": [`${atLeastDays}d`] };
+    const flags = Object.entries(texts).map(([name, texts]) => ({ name, texts, missingSince: 1 }));
+    const times = { keepVersionsMs: days * dayMs, keepAtLeastMs: atLeastDays * dayMs };
+    Deno.writeTextFileSync(flagsPathIn(folder), JSON.stringify({ flags, ...times }));
+    for (const isComplete of [true, true, false]) assertEquals(start(folder, "", { isComplete }).has, has);
+    assertEquals(start(folder, "--keep-versions 30d --no-keep-at-least", { isComplete: true }).has, "");
+  });
+}
+
+testInDirectory("a remembered domain that was the server's address follows that", (folder) => {
+  start(folder, "--ip 192.0.2.1 --domain 192.0.2.1 a.example --agree --acme https://ca.example/");
+  Deno.writeTextFileSync(`${folder}/ip`, "192.0.2.1\n");
+  const { options } = start(folder, "--ip 192.0.2.2");
+  assertEquals(options.web?.domains?.map(({ name }) => name), ["192.0.2.2", "a.example"]);
+});
+
+testInDirectory("a start that fails changes nothing", (folder) => {
+  start(folder, "--append-only");
+  assert(!new LastingFlags(folder, parseServerCommand(all.split(" "))).isDue());
+  assertEquals(start(folder).has, "--append-only");
+});
+
+testInDirectory("a damaged file stops a start that may lack its flags, but no service", (folder) => {
+  for (const text of ["", "null", '{"flags":[1]}']) {
+    Deno.writeTextFileSync(flagsPathIn(folder), text);
+    assertThrows(() => start(folder), ServerError, "Delete that file, and start the server with all its flags");
+    start(folder, "--append-only", { isComplete: true });
+  }
+});
+
+testInDirectory("a server may reach its remembered webhook, whose URL only its user can read", (folder) => {
+  start(folder, "--notify https://hook.example/TOKEN");
+  const readText = (path: string) => path === flagsPathIn(folder) ? Deno.readTextFileSync(path) : undefined;
+  const machine = { readText, variable: () => undefined, namesIn: () => [] };
+  const { hosts } = reachOf(["server", "--data", folder], { built: { hosts: [], isFixed: false }, machine });
+  assert(hosts.includes("hook.example"));
+  assertEquals((Deno.statSync(flagsPathIn(folder)).mode ?? 0) & 0o077, 0);
+});
