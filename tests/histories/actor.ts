@@ -56,6 +56,8 @@ export interface Result {
   readonly lostPasswords?: readonly string[];
   /** The files that an upload has left out without need or in silence, and the secrets that others can read. */
   readonly wrongExclusions?: readonly string[];
+  /** The mirrored edits that have vanished, and the conflict copies of successive writes. */
+  readonly unseenEdits?: readonly string[];
   /** The lists and reads that pass a part off as the whole, and those that are refused without need. */
   readonly partialLists?: readonly string[];
   /** The findings at a server that lacks private files, with their rules. */

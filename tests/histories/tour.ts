@@ -196,6 +196,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "slippedDeploy", change: "rename" },
   { do: "storedArchive", command: "put", readers: "nobody", next: "move" },
   { do: "protectedPhotos", rooms: [12, 12], passes: 2, second: "stays" },
+  { do: "splitEdits", isSplit: true, isContinued: false, there: ["phone", "office"], later: ["put"] },
   { do: "restoredDatabase", backed: ["x.db"], changed: ["x.db-wal"] },
   { do: "endSite" },
 ];

@@ -106,6 +106,7 @@ await loadPart({
   "tests/protocol/records/content_type_test.ts": () => import("../protocol/records/content_type_test.ts"),
   "tests/protocol/records/facts_test.ts": () => import("../protocol/records/facts_test.ts"),
   "tests/protocol/records/hashed_name_test.ts": () => import("../protocol/records/hashed_name_test.ts"),
+  "tests/protocol/records/lineage_test.ts": () => import("../protocol/records/lineage_test.ts"),
   "tests/protocol/records/name_test.ts": () => import("../protocol/records/name_test.ts"),
   "tests/protocol/records/origin_test.ts": () => import("../protocol/records/origin_test.ts"),
   "tests/protocol/records/word_search_test.ts": () => import("../protocol/records/word_search_test.ts"),

@@ -77,7 +77,7 @@ function lastNameOf(name: string, look: Look): string {
 export async function findMovedFacts(
   lines: readonly ListedFile[],
   { changes, look }: { readonly changes: readonly FileChange[]; readonly look: Look },
-): Promise<readonly (string | undefined)[]> {
+): Promise<(string | undefined)[]> {
   const moves = await findMoves(changes, look);
   const facts: (string | undefined)[] = [];
   /** The last result for the facts of a line. Most lines of a folder have the same. */

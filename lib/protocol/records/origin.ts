@@ -101,6 +101,7 @@ export function factsWithoutOrigin(record: Pick<FileRecord, "more">): string | u
     uncovers: undefined,
     passwordFrom: undefined,
     series: undefined,
+    after: undefined,
   };
   // A stored record may have this fact only in its origin, which ends here.
   const facts = withFacts(record.more, { ...none, ...(putByOf(record) === "mirror" && { putBy: "mirror" }) });

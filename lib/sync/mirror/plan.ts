@@ -10,9 +10,9 @@
  *    folder that is empty or cut off never wins: a power failure leaves such files.
  * 4. A server that was away knows only older records. They change nothing.
  * 5. The side that has changed the executable bit decides about it, also if the other side has changed the content.
- * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. So each write names
- *    its `Series`. If the ring's record was written without knowing this folder's last write, that write counts as a
- *    change again.
+ * 6. Servers that are apart each accept a change, and later keep the one with the greater stamp. If the ring's record
+ *    was written without knowing this folder's last edit, that edit counts as a change again. The lineage of the record
+ *    tells that (`ancestry.ts`), and between mirrors also the `Series` of their writes.
  * 7. The files of an open database get no steps if one of them would be replaced, deleted, or in a conflict.
  * 8. A doubted name deletes nothing in the ring. A content that the ring has had loses; any other is a conflict. If the
  *    ring has deleted that content, and not only moved it, the file stays in the folder, and is withheld.
@@ -54,10 +54,10 @@ export interface Entry {
   /** Whether the key of the mirror may only read the file. */
   readonly isReadOnly?: true;
   /**
-   * The result of a look at the versions of `remote` (`ancestry.ts`): its history lacks `synced`, or somebody has
-   * deleted `synced` in between, knowing it.
+   * The result of a look at the versions of `remote` (`ancestry.ts`): its history lacks `synced`; somebody has
+   * deleted `synced` in between, knowing it; or its lineage has passed over `synced`.
    */
-  readonly descent?: "unrelated" | "deleted";
+  readonly descent?: "unrelated" | "deleted" | "forked";
   readonly doubt?: Doubt | undefined;
   /**
    * With a doubt: the ring has had the content of the file under this name. Or it has purged or deleted the name after
@@ -315,8 +315,9 @@ export function newSeries({ local, remote }: Pick<Entry, "local" | "remote">): S
   return { after: remote?.stamp ?? "", first };
 }
 
-/** Whether another mirror has replaced or deleted this folder's write without having received it. */
+/** Whether somebody has replaced or deleted this folder's last edit without having received it. */
 export function isOverlooked({ synced, remote, descent }: Entry): boolean {
+  if (descent === "forked") return true;
   if (synced?.series === undefined || remote === undefined || descent === "deleted") return false;
   const series = seriesOf(remote);
   if (series === undefined || remote.stamp <= synced.stamp) return false;

@@ -39,6 +39,7 @@ import type { StepKind } from "./step.ts";
 import { openedFirewall } from "./opened_firewall.ts";
 import { stopInDownload } from "./stop_in_download.ts";
 import { changeDomains } from "./domains.ts";
+import { splitEdits } from "./split_edits.ts";
 import { storedArchive } from "./stored_archive.ts";
 import { fullServerSite, siteFirst } from "./visits.ts";
 import { startWith, wholeRing } from "./whole_ring.ts";
@@ -138,6 +139,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     reusedNames,
     emptyFolders,
     protectedPhotos,
+    splitEdits,
     restoredDatabase,
     damage,
     readRanges,

@@ -3,12 +3,16 @@
  *
  * A greater stamp does not show that. The servers may have been restored from a backup, and somebody may have changed
  * last week's file there. If the ring lacks the version of the state, and would have kept it, the file of the folder
- * counts as changed: this is a conflict.
+ * counts as changed: this is a conflict. So it does if the record was written on the other side of a partition, which its
+ * lineage shows (`lib/protocol/records/lineage.ts`).
  *
  * This decides only between a conflict and a plain change. It never allows a file to be destroyed: see `proofs.ts`.
  */
 import type { RingClient } from "../../../client/client.ts";
 import { RingError } from "../../../client/ring_error.ts";
+import { bringsBack, commandKindOf } from "../../../protocol/records/command_kind.ts";
+import { findFork, follows, stampBefore } from "../../../protocol/records/lineage.ts";
+import { originOf } from "../../../protocol/records/origin.ts";
 import { emptySha256, type FileRecord } from "../../../ring/file_record.ts";
 import { type Stamp, stampMillis } from "../../../ring/stamp.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
@@ -35,7 +39,8 @@ export async function withAncestry(entries: readonly Entry[], parts: MirrorParts
       if (!remote.deleted && remote.stamp !== synced?.stamp) open.push(entry);
     } else {
       const isKnown = ring.hasShown(name) || seriesOf(remote)?.after === synced.stamp;
-      if (!isKnown || isOverlooked(entry)) open.push(entry);
+      const mayBeForked = stampBefore(remote) !== undefined && !follows(remote, synced.stamp);
+      if (!isKnown || mayBeForked || isOverlooked(entry)) open.push(entry);
     }
   });
   if (open.length > 0) {
@@ -66,17 +71,36 @@ async function checkVersions(client: RingClient, entry: Contested): Promise<Entr
   if (synced?.sha256 !== local.sha256 || local.sha256 === emptySha256) return entry;
   const later = versions.filter(({ stamp }) => stamp > synced.stamp);
   const isKept = versions.some(({ deleted, sha256 }) => !deleted && sha256 === local.sha256);
-  if (isKept && !isOverlooked(entry)) return entry;
+  const isForked = isLostEdit(entry, versions);
+  if (isKept && !isForked && !isOverlooked(entry)) return entry;
   // A new mirror does not know earlier deletions, and so seems to overlook the write that they have deleted.
   const ended: Entry = { ...entry, descent: "deleted" };
   if (isPurged(entry, await findPurge(client, remote.name))) return ended;
-  const isDeleted = later.some((one) => one.deleted && !isOverlooked({ ...entry, remote: one }));
+  const isDeleted = later.some((one) =>
+    one.deleted && !isOverlooked({ ...entry, remote: one }) &&
+    findFork(one, { stamp: synced.stamp, versions }) === undefined
+  );
+  if (isForked && !isDeleted) return { ...entry, descent: "forked" };
   if (isKept || later.some((one) => seriesOf(one)?.after === synced.stamp)) return isDeleted ? ended : entry;
   // Versions end in the order of their age, unless a file has very many.
   const hasOlder = versions.length < thinnedTo && versions.some(({ stamp }) => stamp < synced.stamp);
   const isUnknown = (hasOlder && !await hasSkipped(client, { stamp: synced.stamp, next: later.at(-1) ?? remote })) ||
     (!remote.deleted && await isComplete(client, { name: remote.name, since: synced.stamp }));
   return isUnknown ? { ...entry, descent: "unrelated" } : isDeleted ? ended : entry;
+}
+
+/**
+ * Whether the ring's record has not seen the file of the folder, and this mirror has to keep it. Another mirror keeps
+ * its own edits, and a deploy, an undo or a restore has made none.
+ */
+function isLostEdit({ synced, remote }: Contested, versions: readonly FileRecord[]): boolean {
+  const fork = synced && findFork(remote, { stamp: synced.stamp, versions });
+  if (synced === undefined || fork === undefined) return false;
+  const [base, own] = [fork, synced.stamp].map((stamp) => versions.find((version) => version.stamp === stamp));
+  if (base?.sha256 === synced.sha256) return false;
+  if (synced.series !== undefined) return true;
+  const origin = own && originOf(own);
+  return origin !== undefined && !["mirror", "deploy"].includes(commandKindOf(origin).type) && !bringsBack(origin);
 }
 
 /** Whether a purge has removed the version of the state, so that its absence is no sign of a conflict. */
