@@ -19,7 +19,7 @@ import { haveSameContent, undoStep } from "../versions/past_steps.ts";
 import { isPurgedSince } from "../versions/version_requests.ts";
 import type { HistoryStore } from "../versions/versions.ts";
 import { clockSkewMs, CommandList } from "./command_list.ts";
-import { type CommandLog, type DatedCommand, type FoundCommand, searchMs } from "./command_log.ts";
+import { type CommandLog, type DatedCommand, type FoundCommand } from "./command_log.ts";
 import { undoFolderStep } from "./folder_steps.ts";
 import type { HistorySource } from "./history_source.ts";
 import { assertMayUndo } from "./key_undo.ts";
@@ -178,12 +178,18 @@ export class UndoPlanner {
     const fixed = this.#source.read((store) => store.look(lastCommandFileOf(client)));
     const stop = fixed && refused(409, lastCommandText(originOf(fixed).what ?? ""));
     let lastSave: DatedCommand | undefined;
+    /** The last write of a program. A client with the secret shares its address with those. */
+    let lastUpload: DatedCommand | undefined;
     const marked = await this.#findLastMarking(client);
     for await (const command of this.#lastOf(client)) {
       // Such a command may make a folder, too.
       if (fixed && stop && (command.stamp < fixed.stamp || command.id === originOf(fixed).command)) return stop;
       if (isMirrorCommand(command)) {
         lastSave ??= command;
+        continue;
+      }
+      if (client.computer === undefined && !isTyped(command)) {
+        lastUpload ??= command;
         continue;
       }
       const isMarkingLater = marked !== undefined && marked.time > command.time;
@@ -201,6 +207,9 @@ export class UndoPlanner {
         return refused(409, `The last command that is not undone yet is "${what}", ${how}`);
       }
       if (plan.steps.length === 0 && plan.status === 200) continue;
+      if (lastUpload !== undefined && lastUpload.time - command.time > skippedSavesMs) {
+        return refused(409, `${uploadText(lastUpload)}; for "${what}", \`ring undo ${command.id}\``);
+      }
       if (lastSave === undefined || lastSave.time - command.time <= skippedSavesMs) {
         return { ...plan, ...await this.#findRival(command, client) };
       }
@@ -209,6 +218,7 @@ export class UndoPlanner {
     if (lastSave !== undefined) {
       return refused(409, `${mirrorSaveText(lastSave.id)}; \`ring log\` shows the others`);
     }
+    if (lastUpload !== undefined) return refused(409, `${uploadText(lastUpload)}; \`ring log\` shows the others`);
     if (stop !== undefined) return stop;
     const keepsNone = !this.#source.read((store) => store.keepsVersions);
     return refused(
@@ -221,16 +231,11 @@ export class UndoPlanner {
     );
   }
 
-  /**
-   * Finds another command that an undo without an ID may mean. For a computer, that is a later write of a program at
-   * its address. If the `chosen` command is a program's itself, it is the last one that was typed there.
-   */
-  async #findRival(chosen: DatedCommand, client: Client): Promise<Pick<PlanAnswer, "rival">> {
-    const isOfComputer = client.computer !== undefined;
-    if (!isOfComputer && isTyped(chosen)) return {};
-    const since = isOfComputer ? chosen.time : chosen.time - searchMs;
-    for await (const command of this.#lastOf({ by: client.by }, since)) {
-      if (!isMirrorCommand(command) && (isOfComputer || isTyped(command))) return { rival: command.id };
+  /** Finds another command that an undo without an ID may mean: a later write of a program at the client's address. */
+  async #findRival(chosen: DatedCommand, { by, computer }: Client): Promise<Pick<PlanAnswer, "rival">> {
+    for await (const command of this.#lastOf({ by }, chosen.time)) {
+      if (command.id === chosen.id) break;
+      if (!isMirrorCommand(command) && (computer !== undefined || !isTyped(command))) return { rival: command.id };
     }
     return {};
   }
@@ -331,4 +336,10 @@ function restoreAdvice(deploy: SiteDeploy, key: KeyRights | undefined): string {
   return `${key === undefined ? "" : "let the owner "}restore ${files} (try --dry-run first): ${
     restoreCommandOf(deploy)
   }`;
+}
+
+/** The error for an undo without an ID, if the last write from the client's address is this one of a program. */
+function uploadText({ id, what = "a program" }: DatedCommand): string {
+  return `The last change from this machine was made by ${what}, and by no command, so the undo needs an ID. ` +
+    `For that change, run \`ring undo ${id}\``;
 }

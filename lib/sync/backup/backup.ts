@@ -8,7 +8,8 @@
  * - A file that the server lacks stays, unless it was deleted (`next_files.ts`).
  * - `guards.ts` checks the folder, `comparison.ts` finds what it has, `downloads.ts` gets the rest, and
  *   `backup_folder.ts` makes that durable.
- * - With `--keep`, each backup has a folder of its own (`kept_backups.ts`).
+ * - With `--keep`, each backup has a folder of its own (`kept_backups.ts`). Without it, a mass overwrite leaves the
+ *   replaced files for a month (`replaced_files.ts`).
  *
  * Not in a backup: files in buckets, keys, mounts, locks, previews, and older versions.
  */
@@ -16,6 +17,7 @@ import { dirname, resolve } from "node:path";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { quotePath, quoteText } from "../../protocol/records/name.ts";
+import { countText } from "../../runtime/counts.ts";
 import { readableNames } from "../../runtime/system/files.ts";
 import { type DiskRules, findDiskRules, pathOn } from "../folder/disk_paths.ts";
 import { assertDiskMounted } from "../folder/known_disks.ts";
@@ -24,6 +26,7 @@ import { removePartsIn } from "../folder/part_files.ts";
 import { exists, removeIfExists } from "../folder/write_file.ts";
 import { localFailure } from "../local_error.ts";
 import type { Report } from "../report.ts";
+import { shellWord } from "../words.ts";
 import { BackupFolder, type BackupTally } from "./backup_folder.ts";
 import { type BackedFile, readBackupList, readHeading, readOrder } from "./backup_list.ts";
 import { protectKept } from "./backup_passwords.ts";
@@ -42,6 +45,7 @@ import {
 } from "./guards.ts";
 import { beginBackup, closeFolder, finishBackup, listBackups, nextOrder, removeFolder } from "./kept_backups.ts";
 import { findNextFiles, type NextFiles } from "./next_files.ts";
+import { expireReplaced, findMassOverwrite, keepReplaced } from "./replaced_files.ts";
 import { backupsToDelete, findHeld, readRotation, type RetentionFlags, type Rotation } from "./retention.ts";
 
 /** How often the ring is listed while others delete or move files. */
@@ -89,7 +93,11 @@ async function writeBackup(context: Remote & Report, options: BackupOptions): Pr
   await makeFolder(folder);
   using _lock = lockFolder(folder);
   const rotation = await readRotation(folder, options);
-  if (rotation === undefined) return { ...await new Backup(context, { folder, tally }).update({ yes }), folder };
+  if (rotation === undefined) {
+    const result = await new Backup(context, { folder, tally }).update({ yes });
+    for (const path of expireReplaced(folder)) context.print(`deleted the replaced files in ${path}`);
+    return { ...result, folder };
+  }
   const [earlier, incomplete] = [listBackups(folder), await beginBackup(folder, context)];
   // An interrupted backup may have found a cleanup.
   const held = yes ? [] : [...new Set([...rotation.held, ...await findHeld(earlier, incomplete)])];
@@ -165,6 +173,7 @@ class Backup {
       const kept = await protectKept(next, { folder: this.#series?.last ?? this.#folder.path, before });
       const files = placeFiles([...kept, ...next.current], disk);
       if (!yes) this.#protectLast({ before: first, after: files }, next);
+      if (this.#series === undefined) await this.#keepReplaced({ before, after: files });
       this.#servers = next.ring.status.members.map(({ id }) => id);
       await this.#makeEqual(files, { before, kept, places: next.places, disk });
       const gone = this.#downloads.takeGone();
@@ -239,6 +248,17 @@ class Backup {
     if (series?.last === undefined) return assertNoCleanup(this.#folder.path, files);
     const isCleanup = describeCleanup(files.before, files.after) !== undefined;
     if (isCleanup && !series.held.includes(series.last)) series.held.push(series.last);
+  }
+
+  async #keepReplaced({ before, after }: Succession): Promise<void> {
+    const files = findMassOverwrite({ before, after });
+    if (files.length === 0) return;
+    assertNoLinks(this.#folder, files);
+    const path = await keepReplaced(this.#folder.path, { files, before });
+    this.#context.warn(
+      `Most files were overwritten, so the backup keeps ${countText(files.length, "replaced file")} for 30 days. ` +
+        `To bring them back: ring restore / --from ${shellWord(path)}`,
+    );
   }
 
   async #writeList(): Promise<void> {

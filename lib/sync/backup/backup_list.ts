@@ -48,6 +48,9 @@ import { syncPaths } from "./disk_syncs.ts";
 /** The name of the file. */
 export const backupListName = ".ringbackup";
 
+/** The folder in a backup that no file of the ring gets. Uploads leave it out. */
+export const ownFolder = ".ring";
+
 /** A later release that changes the meaning of a line has another number. */
 const formatVersion = 1;
 

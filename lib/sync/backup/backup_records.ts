@@ -18,7 +18,7 @@ import { type DiskRules, separatePaths } from "../folder/disk_paths.ts";
 import { isPartName } from "../folder/part_files.ts";
 import { privateListName } from "../folder/private_list.ts";
 import { countLegacyObjects } from "../ring_files.ts";
-import { type BackedFile, backupListName } from "./backup_list.ts";
+import { type BackedFile, backupListName, ownFolder } from "./backup_list.ts";
 import { recordsOfPrivacy } from "./backup_privacy.ts";
 
 /** The files of the ring that belong into a backup. */
@@ -168,7 +168,7 @@ export function placeFiles(files: readonly BackedFile[], disk: DiskRules): reado
   return [
     ...separatePaths(site, {
       disk,
-      taken: [backupListName, privateListName, ...site.map(({ path }) => path).filter(isPartName)],
+      taken: [backupListName, ownFolder, privateListName, ...site.map(({ path }) => path).filter(isPartName)],
     }),
     // The ring's internal files are only text in the list.
     ...own.map((file) => ({ text: "", ...file })),

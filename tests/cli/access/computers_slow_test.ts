@@ -296,7 +296,7 @@ testWithoutSite(
       );
       assertMatch(
         (await owner.run("undo --dry-run")).output,
-        /^undoing .*snapshot\nThis machine has also run .*owner.txt/,
+        /^undoing .*owner.txt\nThis machine has also run .*snapshot/,
       );
       await assertRejects(() => ada.type("undo"), Error, "Nothing was undone");
       assertEquals(terminal.questions.length, 1);
