@@ -475,27 +475,29 @@ function cannotPut(path: string, reason: string): LocalError {
 }
 
 /**
- * Removes files with the same name as another one. To the ring, two names are the same if they differ only in how their
- * accents are encoded (Unicode normalization).
+ * Removes all files that have the same name as another one: nobody knows which of them is meant. To the ring, two names
+ * are the same if they differ only in how their accents are encoded (Unicode normalization).
  *
  * @throws {ArgumentError} if two files would get exactly the same name.
  */
 function withoutDoubles(
   { files, failures }: Pick<Search, "files" | "failures">,
 ): Pick<LocalFiles, "files" | "failures"> {
-  const others = new Map<string, LocalFile>();
-  const doubles: LocalFailure[] = [];
+  const firsts = new Map<string, LocalFile>();
+  const twins = new Set<LocalFile>();
   for (const file of files) {
     const name = file.name.normalize();
-    const other = others.get(name);
-    if (other === undefined) others.set(name, file);
-    else if (other.name === file.name) {
-      const both = `${quotePath(other.path)} and ${quotePath(file.path)}`;
+    const first = firsts.getOrInsert(name, file);
+    if (first === file) continue;
+    if (first.name === file.name) {
+      const both = `${quotePath(first.path)} and ${quotePath(file.path)}`;
       throw new ArgumentError(`${both} would both be stored as ${quoteText(name)}`);
-    } else {
-      const reason = "the name of another file differs only in how the accents are encoded; rename one of them";
-      doubles.push({ path: file.path, error: cannotPut(file.path, reason) });
     }
+    twins.add(first).add(file);
   }
-  return { files: [...others.values()], failures: [...failures, ...doubles] };
+  const reason = "the name of another file differs only in how the accents are encoded; delete or rename one of them";
+  return {
+    files: files.filter((file) => !twins.has(file)),
+    failures: [...failures, ...Array.from(twins, ({ path }) => ({ path, error: cannotPut(path, reason) }))],
+  };
 }

@@ -6,6 +6,7 @@ import { ignoring } from "../../runtime/errors.ts";
 import { writeAllSync } from "../../runtime/write_all.ts";
 import { isMissing, LocalError, localFailure } from "../local_error.ts";
 import { pathOn, systemRules } from "./disk_paths.ts";
+import { DiskSpellings } from "./disk_spellings.ts";
 
 /** The modes of a private file, and of the folder that is created for it: only the owner has access. */
 const privateFileMode = 0o600;
@@ -16,7 +17,7 @@ const privateFolderMode = 0o700;
  */
 export async function outputOf(path: string, name: string): Promise<string> {
   if (!path.endsWith("/") && !await isFolder(path)) return path;
-  return join(path, pathOn(systemRules(), name.slice(name.lastIndexOf("/") + 1)));
+  return join(path, new DiskSpellings(path).of(pathOn(systemRules(), name.slice(name.lastIndexOf("/") + 1))));
 }
 
 /**

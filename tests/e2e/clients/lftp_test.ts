@@ -19,3 +19,22 @@ testOnMachine("lftp can create, fill, rename, mirror and delete a folder", async
   await lftp(first, "rm -r moved");
   assertEquals(/moved|docs/.test(await lftp(second, "ls")), false);
 }, needsProgram("lftp"));
+
+testOnMachine("lftp mirror --delete keeps names with decomposed accents, until they are gone here", async (machine) => {
+  const { directory: cwd } = machine;
+  const [origin = ""] = (await machine.startRing(1, ["--listing"])).map(webOrigin);
+  const files = { "a.txt": "a", "über.txt": "b", "Frühling/1.txt": "c" };
+  await makeFiles(
+    cwd,
+    Object.fromEntries(Object.entries(files).map(([name, text]) => [`site/${name.normalize("NFD")}`, text])),
+  );
+  const mirror = async (back: string) => {
+    await runProgram(["lftp", "-c", `open ${origin}; mirror -R --delete site/ /docs; mirror /docs ${back}`], { cwd });
+    return await readFolder(`${cwd}/${back}`);
+  };
+  for (const back of ["first", "second"]) assertEquals(await mirror(back), files);
+  for (const name of ["über.txt", "Frühling"]) {
+    Deno.removeSync(`${cwd}/site/${name.normalize("NFD")}`, { recursive: true });
+  }
+  assertEquals(await mirror("third"), { "a.txt": "a" });
+}, needsProgram("lftp"));

@@ -248,10 +248,13 @@ testInDirectory("findLocalFiles() returns the other files if one cannot be uploa
     await Deno.writeTextFile(`${folder}/${name}`, "");
   }
   const { files, failures, excluded } = await findLocalFiles([folder]);
-  assertEquals(files.map(({ name }) => name), ["e\u0301", "z.html"]);
+  assertEquals(files.map(({ name }) => name), ["z.html"]);
   assertEquals(failures.map(({ error }) => describeFailure(error).message), [
     'Cannot use the name "a\\\\b": it has a backslash',
-    `Cannot put "${folder}/\u00e9": the name of another file differs only in how the accents are encoded; rename one of them`,
+    ...["e\u0301", "\u00e9"].map((name) =>
+      `Cannot put "${folder}/${name}": the name of another file differs only in how the accents are encoded; ` +
+      "delete or rename one of them"
+    ),
   ]);
   assertEquals(excluded.map(({ name }) => name), ["Icon\r"]);
   // The paths that a shell passes for `*`.

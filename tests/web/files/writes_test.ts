@@ -290,7 +290,7 @@ for (const [status, error] of [[503, "too few"], [504, "unknown outcome"], [507,
     fn: async () => {
       await using site = await openSite({}, { a: "x" });
       site.backend.answer = { status, error };
-      for (const method of ["PUT", "DELETE"]) {
+      for (const method of ["DELETE", "PUT"]) {
         const body = method === "PUT" ? { body: "abc" } : {};
         const answer = await site.ask({ method, target: "/a", ...body });
         assertEquals(answer.status, status);

@@ -1,0 +1,94 @@
+/**
+ * Deletions with which a program would destroy a file that it wants to keep. The server recognises two kinds by the
+ * client's last write of that name. It stops each of them once: a second deletion is meant.
+ *
+ * 1. rclone deletes a name after its upload has failed, to remove a partial file. A ring stores no partial files, so
+ *    that would delete the old one. This deletion is refused.
+ * 2. Lists show names with composed accents. lftp misses its decomposed name there, writes it, and then deletes the
+ *    listed one, which is the same file or folder. This deletion succeeds and does nothing. Finder deletes by the
+ *    decomposed name.
+ */
+import { foldersAbove } from "../../protocol/records/name.ts";
+import { BoundedMap } from "../../runtime/bounded_map.ts";
+import type { Authorization } from "../auth/authorization.ts";
+import type { Reply } from "../http/reply.ts";
+import { programOf, type WebRequest } from "../http/request.ts";
+
+/** How long after a write its deletion may come, in milliseconds. rclone slows down after errors. */
+const failedMs = { rclone: 5 * 60_000, others: 10_000 };
+/** lftp deletes at the end of its run. */
+const respelledMs = { lftp: 24 * 3_600_000, others: 10 * 60_000 };
+
+/** How many writes of each kind are remembered. */
+const writesMax = 50_000;
+
+/** Watches the writes to the files of one site. */
+export class MistakenDeletions {
+  readonly #authorization: Pick<Authorization, "requesterOf">;
+  /** The time until which a deletion is mistaken, by client and composed name. */
+  readonly #failed = new BoundedMap<string, number>(writesMax);
+  readonly #respelled = new BoundedMap<string, number>(writesMax);
+
+  constructor(authorization: Pick<Authorization, "requesterOf">) {
+    this.#authorization = authorization;
+  }
+
+  /** Notes the answer to a PUT. A client that uses conditions or locks knows that the old file is still there. */
+  notePut(request: WebRequest, { name, status }: Written): void {
+    const isRclone = status >= 400 && programOf(request) === "rclone";
+    if (isRclone || (status >= 400 && status !== 412 && status !== 423)) {
+      this.#failed.set(this.#keyOf(request, name), Date.now() + (isRclone ? failedMs.rclone : failedMs.others));
+    } else if (this.#failed.size > 0) this.#failed.delete(this.#keyOf(request, name));
+    if (status !== 201) this.#noteExisting(request, name);
+  }
+
+  /** Notes the answer to a MKCOL. */
+  noteFolder(request: WebRequest, { name, status }: Written): void {
+    if (status === 405) this.#noteExisting(request, withoutSlash(name));
+  }
+
+  /** The reply to a DELETE that must not be carried out. `hasContent` is false if the name has nothing to lose. */
+  replyTo(request: WebRequest, { name, hasContent }: { name: string; hasContent: boolean }): Reply | undefined {
+    const path = withoutSlash(name);
+    const isNoted = (writes: BoundedMap<string, number>, path: string) =>
+      Date.now() < (writes.get(this.#keyOf(request, path)) ?? 0);
+    const isCleanup = hasContent && isNoted(this.#failed, path);
+    const isRespelled = [...foldersAbove(path).map(withoutSlash), path].some((path) =>
+      !endsDecomposed(path) && isNoted(this.#respelled, path)
+    );
+    for (const writes of [this.#failed, this.#respelled]) writes.delete(this.#keyOf(request, path));
+    return isRespelled ? { status: 204 } : isCleanup ? keptOldFile : undefined;
+  }
+
+  /** Notes the write of a name that was there already. The web UI knows that both spellings are one file. */
+  #noteExisting(request: WebRequest, path: string): void {
+    if (!endsDecomposed(path) || programOf(request) === "browser") return;
+    const ms = programOf(request) === "lftp" ? respelledMs.lftp : respelledMs.others;
+    this.#respelled.set(this.#keyOf(request, path), Date.now() + ms);
+  }
+
+  #keyOf(request: WebRequest, path: string): string {
+    return `${this.#authorization.requesterOf(request).by} ${programOf(request)} ${path.normalize()}`;
+  }
+}
+
+/** The name of a write as the client has spelled it, and the status of its answer. */
+interface Written {
+  readonly name: string;
+  readonly status: number;
+}
+
+const keptOldFile: Reply = {
+  status: 409,
+  detail: "The upload of this file has just failed, and the ring still has the old one, which is whole. " +
+    "To delete that, repeat this request",
+};
+
+function endsDecomposed(path: string): boolean {
+  const last = path.slice(path.lastIndexOf("/") + 1);
+  return last !== last.normalize();
+}
+
+function withoutSlash(name: string): string {
+  return name.replace(/\/$/, "");
+}

@@ -1,0 +1,31 @@
+/** A disk may spell an accent in another way than the ring. */
+import { assertEquals } from "@std/assert";
+import { readdirSync } from "node:fs";
+import { testAsOwner } from "../owner.ts";
+
+const [composed, decomposed] = ["Frühling/über.html", "Frühling/über.html".normalize("NFD")];
+
+testAsOwner("ring get writes to the name that is on the disk", async (owner) => {
+  owner.save({ [`new/${composed}`]: "new", [`a/${decomposed}`]: "old", [`b/${decomposed.split("/")[1]}`]: "old" });
+  await owner.run("put ~/new/ --to Docs/");
+  await owner.run("get Docs/ -o ~/a");
+  await owner.run(`get Docs/${composed} -o ~/b/`);
+  for (const [folder, count] of [["a", 2], ["b", 1]] as const) {
+    const names = readdirSync(owner.path(folder), { recursive: true, encoding: "utf8" }).filter((name) =>
+      name !== ".ringprivate"
+    );
+    assertEquals(names.length, count);
+    assertEquals(Deno.readTextFileSync(owner.path(`${folder}/${names.at(-1)}`)), "new");
+  }
+});
+
+testAsOwner("of two twins, neither is uploaded, and the ring keeps its file", async (owner) => {
+  owner.save({ [`a/${composed}`]: "first" });
+  await owner.run("sync ~/a --to Docs/");
+  owner.save({ [`a/${composed}`]: "second", [`a/${decomposed}`]: "third" });
+  for (const line of ["sync ~/a --to Docs/ --yes", "put ~/a/ --to Docs/"]) {
+    assertEquals((await owner.run(line)).exitCode, 1);
+    await owner.run(`get Docs/${composed} -o ~/got`);
+    assertEquals(Deno.readTextFileSync(owner.path("got")), "first");
+  }
+});
