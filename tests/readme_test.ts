@@ -21,8 +21,8 @@ Deno.test({
   ...needs("read"),
   async fn() {
     const topics = ["ring", ...commands.map(({ name }) => name)];
-    const known = flagsIn((await Promise.all(topics.map(helpOn))).join("\n"));
-    for (const { name } of lastingRows) known.add(`--no-${name}`);
+    const known = flagsIn((await Promise.all(topics.map(helpOn))).join("\n"))
+      .union(new Set(lastingRows.map(({ name }) => `--no-${name}`)));
     for (const page of pages) {
       const whole = await Deno.readTextFile(new URL(page, root));
       // The first column of the changelog names the flags that are gone.

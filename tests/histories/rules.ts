@@ -345,7 +345,7 @@ export const rules = {
   /** No saved content disappears unless a person who had it has replaced or deleted it (`mirrors/machines.ts`). */
   saves: ({ mirrors }: Evidence) => mirrors?.lost ?? [],
 
-  /** A mirror keeps an edit that the winner has not seen, whoever has sent that. Successive writes make no copy. */
+  /** A mirror keeps an edit that the winner has not seen, from any program. Successive writes make no copy. */
   unseenEdits: ({ result }: Evidence) => result.unseenEdits ?? [],
 
   /** A mirror says that it is equal with the ring only when that is true. */

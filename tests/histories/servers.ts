@@ -460,7 +460,7 @@ export class Ring implements AsyncDisposable {
   /** Starts a new, empty server, and does not wait for it. With `isAlone`, it starts a ring of its own. */
   async startNewcomer(
     { isAlone = false, stall, lacksNotify = false, ...options }: {
-      lacksNotify?: boolean;
+      lacksNotify?: boolean | undefined;
       isAlone?: boolean;
       isHidden?: boolean;
       bytesMax?: number;

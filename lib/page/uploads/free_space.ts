@@ -16,7 +16,7 @@ export async function freeSpace(
   if (await ask({ title, text, confirm: "Delete for good" }) === undefined) return undefined;
   const { headers } = beginCommand(`purge ${place} ${areDeleted ? "--deleted" : "--older"}`);
   for (let after: string | undefined = ""; after !== undefined;) {
-    const query = { name: place, after, "up-to": upTo, ...(!areDeleted && { older: "" }) };
+    const query: Record<string, string> = { name: place, after, "up-to": upTo, ...(!areDeleted && { older: "" }) };
     const answer: Answer<"empty"> = await call("empty", query, { headers });
     if ("error" in answer) return answer;
     after = answer.json.next;

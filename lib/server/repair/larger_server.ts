@@ -15,7 +15,6 @@ import type { Activity } from "../../status/traffic/activity.ts";
 import type { Store } from "../../storage/store.ts";
 import { lastCopyMs } from "../../storage/versions/last_copies.ts";
 import type { Driver } from "../driver/driver.ts";
-import type { HealthNotes } from "../health/health_notes.ts";
 import type { Job, Jobs } from "../jobs.ts";
 import { askMember, type Dialler } from "../peers/dialler.ts";
 
@@ -36,7 +35,11 @@ interface LargerServerOptions {
   readonly store: Store;
   readonly driver: Pick<Driver, "members" | "read" | "space">;
   readonly dialler: Pick<Dialler, "ask">;
-  readonly notes: HealthNotes;
+  /** Saves the last answer of a larger server for the next start. */
+  readonly notes: {
+    keptElsewhere: { readonly server: MemberId; readonly until: number } | undefined;
+    noteChange(): void;
+  };
   readonly activity: Pick<Activity, "storeListeners">;
   readonly jobs: Pick<Jobs, "wakeEarly">;
 }

@@ -1,7 +1,6 @@
 /** The versions of a store in memory (`version_rules.ts`). */
 import { factOf } from "../../protocol/records/facts.ts";
 import { type FileRecord, stagingFolder } from "../../ring/file_record.ts";
-import type { Stamp } from "../../ring/stamp.ts";
 import { BodyReferences } from "../body.ts";
 import { ExpiryClock } from "../versions/expiry_clock.ts";
 import { findHalfSave, GapEdges } from "../versions/gap_edges.ts";

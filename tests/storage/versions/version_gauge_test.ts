@@ -26,6 +26,7 @@ for (const { name, keepAtLeastMs, restMs } of cases) {
     const rests: number[] = [];
     using _ = replaceMethod(systemClock, "sleep", () => (ms) => Promise.resolve(void rests.push(ms)));
     const kept: KeptVersions = {
+      lastCopies: undefined,
       date: 2,
       keepAtLeastMs,
       page({ after, limit }) {
