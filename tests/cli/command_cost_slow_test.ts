@@ -3,7 +3,9 @@ import { assert, assertEquals } from "@std/assert";
 import { moveFiles } from "../../lib/cli/files/move.ts";
 import { listPrivate } from "../../lib/cli/access/private.ts";
 import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
+import type { Store } from "../../lib/storage/store.ts";
 import { replaceMethod } from "../server/double.ts";
+import { eventually } from "../support/eventually.ts";
 import { fillFolder } from "./many_files.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "./owner.ts";
 
@@ -70,6 +72,7 @@ async function countAll(owner: Owner, round: string): Promise<ReadonlyMap<string
 }
 
 for (const [kind, test] of [["with", testAsOwner], ["without", testWithoutSite]] as const) {
+  const stores: Store[] = [];
   test(
     `no command reads more beside ten times the files, in a ring ${kind} a site folder`,
     async (owner) => {
@@ -79,11 +82,13 @@ for (const [kind, test] of [["with", testAsOwner], ["without", testWithoutSite]]
       await countAll(owner, "first");
       const few = await countAll(owner, "second");
       await fillFolder(owner, "Documents/2/", { count: 8100 });
+      // Until the store has written a large change, a search of names is a scan.
+      await eventually(() => stores.at(-1)?.count?.("") !== undefined);
       const many = await countAll(owner, "third");
       const grown = [...many].filter(([name, count]) => count > (few.get(name) ?? 0) + 600);
       assertEquals(grown.map(([name, count]) => `${name}: ${few.get(name)}, and then ${count}`), []);
     },
-    { onDisk: true, server: { scrubIntervalMs: 3_600_000 } },
+    { onDisk: true, server: { scrubIntervalMs: 3_600_000, onStore: (store) => void stores.push(store) } },
   );
 }
 

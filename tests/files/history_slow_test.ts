@@ -54,7 +54,7 @@ class Past {
   run(by: string, changes: Readonly<Record<string, string | undefined>>): string {
     const command = idAt(this.#second);
     const names = Object.keys(changes);
-    for (const name of names) this.write(name, changes[name], { by, command, what: "sync" });
+    for (const name of names) this.write(name, changes[name], { by, command, what: "sync site/" });
     return command;
   }
 
@@ -404,7 +404,7 @@ Deno.test("undo deletes a new file, even if a file of the same change has lost i
   const past = new Past({ bytesMax: 10_000 });
   past.run(alice, { a: "1".repeat(4900) });
   const undo = idAt(past.second);
-  const more = encodeMore({ by: alice, command: undo, what: "sync" });
+  const more = encodeMore({ by: alice, command: undo, what: "sync site/" });
   const stamp = begin + past.second * secondMs + 500;
   const writes = Object.entries({ a: 4900, new: 10 }).map(([name, size]) =>
     inline(name, { stamp, body: new Uint8Array(size) })
@@ -484,7 +484,7 @@ Deno.test("the log has the client and description of each command, and groups wr
     {
       id: command,
       by: alice,
-      what: "sync",
+      what: "sync site/",
       from: at(1),
       until: at(4),
       put: 4,

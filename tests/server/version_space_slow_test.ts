@@ -43,7 +43,11 @@ Deno.test(
   async () => {
     const stores: Store[] = [];
     // There is room for the file and its differences, but not for a whole version.
-    const server = { bytesMax: 1.5 * first.length, onStore: (store: Store) => void stores.push(store) };
+    const server = {
+      bytesMax: 1.5 * first.length,
+      keepAtLeastMs: 0,
+      onStore: (store: Store) => void stores.push(store),
+    };
     await using ring = await Ring.start({ onDisk: true, server });
     using client = await connect(ring);
     let body = first;
@@ -71,9 +75,9 @@ Deno.test("a dropped version is a line in the status, and a dropped deleted file
   configureLog({ verbose: false, format: "json" });
   using _ = replaceMethod(console, "error", () => (line) => void lines.push(JSON.parse(line).message));
   const notify = { url: webhook.url, lookMs: 5, settleMs: 5 };
-  await using ring = await Ring.start({ onDisk: true, server: { bytesMax: 100_000, notify } });
+  await using ring = await Ring.start({ onDisk: true, server: { bytesMax: 100_000, keepAtLeastMs: 0, notify } });
   // This one has no webhook.
-  await addServer(ring, { bytesMax: 100_000 });
+  await addServer(ring, { bytesMax: 100_000, keepAtLeastMs: 0 });
   await eventually(() => webhook.tests.length === 1, { what: "the test message" });
   using client = await connect(ring);
   for (let seed = 1; seed <= 4; seed++) {
@@ -97,7 +101,7 @@ Deno.test("a dropped version is a line in the status, and a dropped deleted file
 
 Deno.test("a restarted and a new server know which files have lost versions", permissions, async () => {
   const stores: Store[] = [];
-  const server = { bytesMax: 100_000, onStore: (store: Store) => void stores.push(store) };
+  const server = { bytesMax: 100_000, keepAtLeastMs: 0, onStore: (store: Store) => void stores.push(store) };
   await using ring = await Ring.start({ size: 2, onDisk: true, server });
   using client = await connect(ring);
   await eventually(() => stores[1]?.versionsFrom === stores[0]?.versionsFrom, { what: "the second server's history" });

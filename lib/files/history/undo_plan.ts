@@ -188,7 +188,7 @@ export class UndoPlanner {
         lastSave ??= command;
         continue;
       }
-      if (client.computer === undefined && !isTyped(command)) {
+      if (client.computer === undefined && isOfProgram(command)) {
         lastUpload ??= command;
         continue;
       }
@@ -235,7 +235,7 @@ export class UndoPlanner {
   async #findRival(chosen: DatedCommand, { by, computer }: Client): Promise<Pick<PlanAnswer, "rival">> {
     for await (const command of this.#lastOf({ by }, chosen.time)) {
       if (command.id === chosen.id) break;
-      if (!isMirrorCommand(command) && (computer !== undefined || !isTyped(command))) return { rival: command.id };
+      if (!isMirrorCommand(command) && (computer !== undefined || isOfProgram(command))) return { rival: command.id };
     }
     return {};
   }
@@ -338,8 +338,13 @@ function restoreAdvice(deploy: SiteDeploy, key: KeyRights | undefined): string {
   }`;
 }
 
+/** Whether a program has made a command over HTTP. A command without a text is that of a client of the library. */
+function isOfProgram(command: DatedCommand): boolean {
+  return command.what !== undefined && !isTyped(command);
+}
+
 /** The error for an undo without an ID, if the last write from the client's address is this one of a program. */
-function uploadText({ id, what = "a program" }: DatedCommand): string {
+function uploadText({ id, what }: DatedCommand): string {
   return `The last change from this machine was made by ${what}, and by no command, so the undo needs an ID. ` +
     `For that change, run \`ring undo ${id}\``;
 }

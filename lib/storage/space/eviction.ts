@@ -141,7 +141,8 @@ export class Eviction {
     if (!space.isFull && lacking <= 0) return true;
     const bytes = lacking - this.#leftoverBytes - this.#options.abandoned.bytes;
     const { besides = 0, ...need } = this.#needOf(body);
-    return bytes <= 0 || this.#choose({ ...need, bytes, besides: Math.max(0, besides - ahead) }).length > 0;
+    return bytes <= 0 || this.#choose({ ...need, bytes, besides: Math.max(0, besides - ahead) }).length > 0 ||
+      (need.forPreview === true && this.#protectedBytes >= bytes);
   }
 
   /**
@@ -293,7 +294,10 @@ export class Eviction {
     const bytes = stepOf(all);
     const chosen = this.#choose({ bytes, besides: all - bytes + besides, upTo, replaces });
     // The files of that preview are abandoned then, and go in the next step.
-    if (forPreview && chosen.some(({ group }) => group !== "older") && abandoned.needs.evictPreview()) return true;
+    const needsLastCopies = chosen.length === 0
+      ? this.#protectedBytes > 0
+      : chosen.some(({ group }) => group !== "older");
+    if (forPreview && needsLastCopies && abandoned.needs.evictPreview()) return true;
     const before = totals().versionBytes;
     const hasDropped = drop(chosen);
     const census = this.#census;
@@ -302,6 +306,11 @@ export class Eviction {
     for (const group of groups) census[group].remove(new Set(chosen));
     census.versionBytes -= before - totals().versionBytes;
     return hasDropped;
+  }
+
+  /** The bytes of protected copies in the last census. A new preview takes the space of older previews instead. */
+  get #protectedBytes(): number {
+    return this.#census?.protected.bytes ?? 0;
   }
 
   /** Returns versions that free the bytes of a need; none if all together are too few. */

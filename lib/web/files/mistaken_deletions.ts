@@ -33,10 +33,10 @@ export class MistakenDeletions {
     this.#authorization = authorization;
   }
 
-  /** Notes the answer to a PUT. A client that uses conditions or locks knows that the old file is still there. */
+  /** Notes the answer to a PUT. After a conflict, other clients than rclone know that the old file is still there. */
   notePut(request: WebRequest, { name, status }: Written): void {
     const isRclone = status >= 400 && programOf(request) === "rclone";
-    if (isRclone || (status >= 400 && status !== 412 && status !== 423)) {
+    if (isRclone || (status >= 400 && ![409, 412, 423].includes(status))) {
       this.#failed.set(this.#keyOf(request, name), Date.now() + (isRclone ? failedMs.rclone : failedMs.others));
     } else if (this.#failed.size > 0) this.#failed.delete(this.#keyOf(request, name));
     if (status !== 201) this.#noteExisting(request, name);
@@ -47,12 +47,12 @@ export class MistakenDeletions {
     if (status === 405) this.#noteExisting(request, withoutSlash(name));
   }
 
-  /** The reply to a DELETE that must not be carried out. `hasContent` is false if the name has nothing to lose. */
+  /** The reply to a DELETE that must not be carried out. `hasContent` is false for an empty file. */
   replyTo(request: WebRequest, { name, hasContent }: { name: string; hasContent: boolean }): Reply | undefined {
     const path = withoutSlash(name);
     const isNoted = (writes: BoundedMap<string, number>, path: string) =>
       Date.now() < (writes.get(this.#keyOf(request, path)) ?? 0);
-    const isCleanup = hasContent && isNoted(this.#failed, path);
+    const isCleanup = isNoted(this.#failed, path) && hasContent;
     const isRespelled = [...foldersAbove(path).map(withoutSlash), path].some((path) =>
       !endsDecomposed(path) && isNoted(this.#respelled, path)
     );
@@ -80,8 +80,8 @@ interface Written {
 
 const keptOldFile: Reply = {
   status: 409,
-  detail: "The upload of this file has just failed, and the ring still has the old one, which is whole. " +
-    "To delete that, repeat this request",
+  detail:
+    "Your upload to this name has just failed, and has changed nothing. To delete the old file, repeat this request",
 };
 
 function endsDecomposed(path: string): boolean {

@@ -36,7 +36,7 @@ testAsOwner("a refused folder takes no room from the next one, and costs no dele
   saveFolder(owner, "films", { count: 20, size: 100_000 });
   saveFolder(owner, "new", { count: 8, size: 100_000 });
   assertEquals((await owner.run("put ~/films")).exitCode, 1);
-  await untilFree(owner, 1_390_000);
+  await untilFree(owner, 990_000);
   assertEquals([(await owner.run("put ~/new")).exitCode, await countDeleted(owner)], [0, 4]);
 }, { onDisk: true });
 

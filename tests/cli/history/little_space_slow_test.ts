@@ -29,7 +29,7 @@ testWithoutSite("a full disk says how much room the deleted files have", async (
   await owner.run("delete photo");
   using _ = new SmallDisk(owner.ring.directories[0] ?? "", { freeBytes: 0, isReported: true });
   await assertRejects(() => putRandom(owner, "film", 900_000), Error, "Deleted files take 400 kB");
-}, { onDisk: true });
+}, { onDisk: true, server: { keepAtLeastMs: 0 } });
 
 testWithoutSite("a full server that has missed a move does not stop its undo", async (owner) => {
   const { address } = owner.ring.server();

@@ -76,7 +76,7 @@ for (const [where, { onDisk, server }] of Object.entries(limits)) {
     assertEquals(await problemsOf(owner), []);
     await typeSteps(owner, 4);
     assert(JSON.stringify(await contents(owner), names) === JSON.stringify(photos));
-  }, { onDisk, server });
+  }, { onDisk, server: { ...server, keepAtLeastMs: 0 } });
 
   testAsOwner(`--keep-at-least refuses the writes, and all photos come back, ${where}`, async (owner) => {
     using _ = limit(owner);
@@ -164,4 +164,4 @@ testAsOwner("a folder fits on a full disk if an earlier try has left most of its
   owner.save(Object.fromEntries(edited));
   assertEquals((await owner.run("put ~/Pictures")).exitCode, 0);
   assert(JSON.stringify(await contents(owner), names) === JSON.stringify(Object.fromEntries(edited)));
-}, { onDisk: true });
+}, { onDisk: true, server: { keepAtLeastMs: 0 } });

@@ -26,7 +26,7 @@ testWithoutSite("a restore keeps the new name of a file if the old one cannot co
   const time = json?.at instanceof Date ? json.at.toISOString() : "";
   assertEquals(await owner.send({ method: "POST", target: `/_ring/restore?folder=d/&at=${time}` }), 200);
   assertEquals(await owner.names(), ["b", "d/new/a"]);
-}, { server: { bytesMax: 20_400 } });
+}, { server: { bytesMax: 20_400, keepAtLeastMs: 0 } });
 
 testWithoutSite("a restore names the mirrored folders that it was not given, and asks first", async (owner) => {
   owner.save({ "site/index.html": "good", "laptop/thesis.txt": "yesterday" });

@@ -84,7 +84,7 @@ testWithoutSite("list, restore and purge name a server that has more deleted fil
     const { output } = await owner.run(line.startsWith("list") ? line : `${line} --yes`);
     assertStringIncludes(output, `has 1 more deleted file: ring ${line} ${flags}\n`);
   }
-}, { hasSecret: false, server: { bytesMax: 100_000 } });
+}, { hasSecret: false, server: { bytesMax: 100_000, keepAtLeastMs: 0 } });
 
 testAsOwner("the whole bin of a key is that of its folders, and --at limits a list", async (owner) => {
   const password = await owner.addKey({ name: "anna", write: ["f/", "d/"], read: ["e/"] });

@@ -32,7 +32,7 @@ async function startFull(stack: AsyncDisposableStack, secret?: Secret) {
   ring.servers.push(full);
   await untilAlive(full.address, 2, secret);
   const connect = async (address: string, command = commandId(Date.now())) => {
-    const options = { timeoutMs: 20_000, ...(secret && { secret }), command: { command, what: "sync" } };
+    const options = { timeoutMs: 20_000, ...(secret && { secret }), command: { command, what: "sync site/" } };
     return stack.adopt(await RingClient.connect(address, options), (client) => client.close());
   };
   const put = (client: RingClient, name: string, size: number) => client.put(name, { size, body: bytesOf(size) });

@@ -58,7 +58,7 @@ testWithoutSite("an old copy brings no deleted file back whose content the ring 
   assertMatch(await owner.mirrorOnce("~/old --to docs/"), /deleted is not uploaded, as it was deleted in the ring/);
   assertEquals(await owner.names(), ["docs/later", "docs/new"]);
   assertEquals(folderTexts(owner, "old").deleted, large);
-}, { server: { bytesMax: 100_000 } });
+}, { server: { bytesMax: 100_000, keepAtLeastMs: 0 } });
 
 testWithoutSite("a purged file of an old copy stays behind when its folder is renamed in the ring", async (owner) => {
   await mirrorAndCopy(owner, { "sub/kept": "kept", "sub/purged": "password" });

@@ -75,7 +75,7 @@ for (const [how, [change, ...shared]] of Object.entries(changes)) {
       await program.run(`PRAGMA wal_checkpoint; ${insert("4")}`);
     }
     await mirrors.pass(30_000);
-    assertEquals([rowsIn(owner, "a"), rowsIn(owner, "b")], [["x (conflict).db: 1 2 3 4", ...shared], shared]);
+    for (const name of ["a", "b"]) assertEquals(rowsIn(owner, name), ["x (conflict).db: 1 2 3 4", ...shared]);
     assertEquals([mirrors.a.stuckNames, countAside(owner, "a"), countAside(owner, "b")], [[], 0, 0]);
   });
 

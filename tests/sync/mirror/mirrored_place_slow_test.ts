@@ -52,10 +52,8 @@ testWithoutSite("a private mirror reaches the next machine, also if it starts wi
   await owner.assertFiles({ private: ["Documents/.obsidian/app.json", "Documents/a.kdbx"] });
   await owner.mirrorOnce("~/Documents --private");
   assertEquals(Deno.readTextFileSync(owner.path("Documents/a.kdbx")), "b");
-  assertStringIncludes(
-    await owner.mirrorOnce("~/site-rules --to Documents/"),
-    'Left 1 file or folder in the ring, not meant for the web: "a.kdbx"',
-  );
+  await owner.mirrorOnce("~/other --to Documents/");
+  assertEquals(Deno.readTextFileSync(owner.path("other/a.kdbx")), "b");
 });
 
 testWithoutSite("a private mirror closes a public folder only if it has mirrored it", async (owner) => {

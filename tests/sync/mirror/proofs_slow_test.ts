@@ -102,7 +102,7 @@ testWithoutSite("files whose versions have ended are set aside, and become no co
   assertEquals(folderTexts(owner, "a"), { "sub/changed.txt": "new" });
   const [day] = Deno.readDirSync(owner.path("a/.ring/replaced"));
   assertEquals(folderTexts(owner, `a/.ring/replaced/${day?.name}`), texts);
-}, { server: { bytesMax: 20_000 } });
+}, { server: { bytesMax: 20_000, keepAtLeastMs: 0 } });
 
 testWithoutSite("running mirrors keep what is purged, and nothing that the ring still has", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
@@ -144,7 +144,7 @@ testWithoutSite("a save of another mirror is no proof if the server keeps no ver
   owner.save({ "a/film": other, "a/more": "3".repeat(9000) });
   await mirrors.pass(30_000);
   assertEquals([folderTexts(owner, "b").film, asideTexts(mirrors.b.name)], [other, [`film: ${old}`]]);
-}, { server: { bytesMax: 20_000 } });
+}, { server: { bytesMax: 20_000, keepAtLeastMs: 0 } });
 
 const harms: Readonly<Record<string, (path: string) => void>> = {
   missing: (path) => Deno.removeSync(path),

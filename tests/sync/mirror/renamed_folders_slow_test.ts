@@ -17,7 +17,7 @@ for (const where of ["on a machine", "while the mirrors are off", "in the ring"]
     await owner.send({ method: "PUT", target: "/old/.config/c.txt", body: "c" });
     await mirrors.pass(3000);
     await owner.mark("old/");
-    owner.save({ "b/old/.env": "only here" });
+    owner.save({ "b/old/.env": "secret" });
     Deno.chmodSync(owner.path("b/old"), 0o700);
     await mirrors.pass(3000);
     const isOff = where.includes("off");
@@ -27,10 +27,11 @@ for (const where of ["on a machine", "while the mirrors are off", "in the ring"]
     for (const machine of isOff ? [a, b] : []) await machine.start(0);
     await mirrors.pass(30_000);
     const texts = { "new/a.txt": "a", "new/sub/b.txt": "b", "new/.config/c.txt": "c" };
-    assertEquals(folderTexts(owner, "b"), { ...texts, "new/.env": "only here" });
+    for (const name of ["a", "b"]) assertEquals(folderTexts(owner, name), { ...texts, "new/.env": "secret" });
+    assertEquals(/deleted old\/\.(env|config)/.exec(a.output + b.output), null);
     assertEquals((Deno.statSync(owner.path("b/new")).mode ?? 0) & 0o777, 0o700);
     assertEquals(["new/empty", "old"].map((name) => b.folder.typeOf(name)), ["folder", undefined]);
-    await owner.assertFiles({ private: Object.keys(texts).sort() });
+    await owner.assertFiles({ private: [...Object.keys(texts), "new/.env"].sort() });
   });
 }
 

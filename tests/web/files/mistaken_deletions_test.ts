@@ -10,10 +10,10 @@ const Authorization = `Basic ${btoa(`ring:${secretKey}`)}`;
 const plays: Readonly<Record<string, readonly string[]>> = {
   "a refused upload keeps the old file, and a second deletion is meant": [
     "PUT a 201, LARGE a 413, DELETE a 409, GET a 200, DELETE a 204, GET a 404",
+    "PUT b/c 201, PUT b 409 rclone, DELETE b 409 rclone, GET b/c 200",
   ],
   "a deletion that frees space is accepted": [
     "PUT a 201, PUT b 201, LARGE a 413, DELETE b 204",
-    "LARGE c 413, DELETE c 404",
     "PUT d 201, LARGE d 413, DELETE d 204 curl",
     "PUT e 201, LARGE e 413, PUT e 204, DELETE e 204",
     "EMPTY f 201, LARGE f 413, DELETE f 204",

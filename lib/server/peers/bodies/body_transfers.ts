@@ -161,10 +161,10 @@ export class BodyTransfers {
       // Refuses before a byte is read, or sent to the next server.
       const rest = size - (transfer?.offset ?? 0);
       const replaces = this.replaced.note(name, file);
-      if (!store.canHold({ size: rest, following, isInParts, replaces })) throw fullError("write a body");
       // The other servers learn the names with the record.
       const { replacing: _, ...passed } = this.replaced.needAtOthers(name, { size: rest, following });
       const fresh = { name: upload, size, following, forPreview: passed.forPreview, isInParts, replaces, passed };
+      if (!store.canHold({ ...fresh, size: rest })) throw fullError("write a body");
       if (transfer) return await this.#receiveTransfer(chunks, { ...fresh, transfer });
       const isPassedOn = !file.isKnown && !(isPart({ name }) && members.arePartsLagging);
       return { ...await this.receive(chunks, { ...fresh, visited: [], isPassedOn }), ...(isPassedOn && { upload }) };

@@ -2,7 +2,7 @@
  * The audiences in the folder of a mirror (`lib/protocol/audiences.ts`). Where no visitor or guest can read a name, a
  * mirror that is not private takes the same files as a private one.
  *
- * The mirror asks at each comparison, every few minutes, and before it uploads to such a name: somebody may have
+ * The mirror asks at each comparison, after a marker, every few minutes, and before it uploads to such a name: somebody may have
  * published or shared the folder. The state keeps the answer, so a start without a network leaves out the same files.
  */
 import type { RingClient } from "../../../client/client.ts";
@@ -22,7 +22,7 @@ export class MirroredAudiences {
   readonly #clock: Clock;
   #text: string;
   #askedAt = -Infinity;
-  #privacy: Privacy = {};
+  #privacy: Privacy | undefined;
 
   constructor(place: MirroredPlace, { state, clock }: { readonly state: MirrorState; readonly clock: Clock }) {
     this.#place = place;
@@ -40,6 +40,11 @@ export class MirroredAudiences {
     return this.#clock.now() - this.#askedAt >= askMs;
   }
 
+  /** Whether the ring is known to have no site folder. There a private file stays private when a mirror moves it. */
+  get hasMarks(): boolean {
+    return this.#privacy !== undefined && this.#privacy.site === undefined;
+  }
+
   /** Returns a test for the names of the folder: whether the last answer gives one no visitors and guests. */
   closedRule(): ((name: string) => boolean) | undefined {
     if (this.#text === "") return undefined;
@@ -49,7 +54,7 @@ export class MirroredAudiences {
 
   /** Whether the passwords of a `_headers` at a closed name could let visitors in. */
   obeysPasswords(name: string): boolean {
-    return this.#place.isPrivate || isPublished(this.#privacy, this.#place.prefix + name);
+    return this.#place.isPrivate || isPublished(this.#privacy ?? {}, this.#place.prefix + name);
   }
 
   /** Asks the ring. Returns whether the answer has changed. */

@@ -354,7 +354,7 @@ export class MirroredFolder implements Disposable {
   }
 
   /**
-   * Lets the dot files of a renamed folder go on taking part. They have the names, sizes and dates of missing files.
+   * Lets the hidden files of a renamed folder go on taking part. They have the names, sizes and dates of missing files.
    */
   #admitRenamed({ unknown, leftOut }: Search): void {
     if (unknown.length === 0) return;
@@ -367,9 +367,7 @@ export class MirroredFolder implements Disposable {
           const moved = place + parts.slice(index + 1).join("/");
           const [before, facts] = [state.findFile(name)?.facts, tree.findFacts(moved)];
           if (!before || !facts || sizeAndDate(before) !== sizeAndDate(facts)) continue;
-          // A closed folder has hidden files that were never meant for a site.
-          if (tree.findFacts(name) !== undefined || selection.isClosed(name)) continue;
-          selection.admit(moved);
+          if (tree.findFacts(name) !== undefined || !selection.admit(moved, { from: name })) continue;
           this.#changed.set(moved, at);
           if (leftOut.includes(place)) leftOut.splice(leftOut.indexOf(place), 1);
         }
@@ -467,7 +465,8 @@ export class MirroredFolder implements Disposable {
     if (isOutermost && (reason === "unfinished" || reason === "mirror")) this.#passedOver.add(name);
     if (isOutermost && reason === "ignored" && name.endsWith("/")) this.#ignoredFolders.add(name.slice(0, -1));
     if (isOutermost && told.includes(reason)) leftOut.push(name);
-    if (isOutermost && reason !== "ignored" && isForNewFiles(reason)) unknown.push(name);
+    const mayBeKnown = reason !== "ignored" && (isForNewFiles(reason) || selection.isForClosed(name));
+    if (isOutermost && mayBeKnown) unknown.push(name);
     return false;
   }
 

@@ -49,6 +49,8 @@ export class MirroredNames {
   readonly #gone = { mirrors: 0, databases: 0 };
   /** The new names of renamed files that take part only because the ring has them. */
   readonly #admitted = new Set<string>();
+  /** The same for the files of a closed folder, until the mirror has learnt that its new name is closed, too. */
+  readonly #carried = new Set<string>();
   /** The reasons for the folders that were asked about since {@linkcode refresh}. */
   readonly #folders = new Map<string, Reason | undefined>();
 
@@ -100,6 +102,9 @@ export class MirroredNames {
     if (audiences.text !== this.audiences) this.#audiences = { text: audiences.text, isClosed: audiences.closedRule() };
     for (const name of this.#admitted) {
       if (this.#state.findFile(name) || !this.#tree.findFacts(name)) this.#admitted.delete(name);
+    }
+    for (const name of this.#carried) {
+      if (this.isClosed(name) || !this.#tree.findFacts(name)) this.#carried.delete(name);
     }
     for (const name of this.#inner) {
       if (isMirror(this.#tree.pathOf(name))) continue;
@@ -165,9 +170,29 @@ export class MirroredNames {
     this.#folders.clear();
   }
 
-  /** Lets a dot file take part that the ring has under its old name. */
-  admit(name: string): void {
-    this.#admitted.add(name);
+  /**
+   * Lets a file take part that the ring has under its old name. Returns whether it may: a closed folder has files that
+   * were never meant for a site, so these follow only a rename that the ring keeps private.
+   */
+  admit(name: string, { from }: { readonly from: string }): boolean {
+    const isClosed = this.isClosed(from);
+    const may = isClosed ? this.#staysClosed({ from, to: name }) : isOnlyIfNew(this.#reasonFor(name, ""));
+    if (may) (isClosed ? this.#carried : this.#admitted).add(name);
+    return may;
+  }
+
+  /** Whether a file moves with a folder that has got a new name in its parent, in a ring whose marks follow it. */
+  #staysClosed({ from, to }: Readonly<Record<"from" | "to", string>>): boolean {
+    const [before, after] = [foldersOf(from), foldersOf(to)];
+    const index = before.findIndex((folder, index) => folder !== after[index]);
+    const [old, fresh] = [before[index], after[index]];
+    if (old === undefined || fresh === undefined || from.slice(old.length) !== to.slice(fresh.length)) return false;
+    return this.#ring.audiences.hasMarks && this.#tree.look(old).type === "absent" && !this.#state.hasFolder(fresh);
+  }
+
+  /** Whether a name would take part in a closed folder, although this one is open. */
+  isForClosed(name: string): boolean {
+    return this.audiences !== "" && !this.isClosed(name) && this.#selection?.isForPrivate(name) === true;
   }
 
   /** Why a file is left out; `undefined` if it takes part. */
@@ -175,7 +200,7 @@ export class MirroredNames {
     const reason = this.#isIgnoredLog(name) ? "ignored" : this.#reasonFor(name, "");
     const isKnown = isOnlyIfNew(reason) &&
       (this.#state.findFile(name) !== undefined || this.#ring.hasNew(name) || this.#admitted.has(name));
-    return isKnown ? undefined : reason;
+    return isKnown || (reason !== "ignored" && this.#carried.has(name)) ? undefined : reason;
   }
 
   /** Why all files in a folder are left out; `undefined` if some may take part. */

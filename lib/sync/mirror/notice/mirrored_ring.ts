@@ -11,7 +11,7 @@ import { RingError } from "../../../client/ring_error.ts";
 import { markerNameOf } from "../../../protocol/internal_files/marker.ts";
 import { internalNames } from "../../../protocol/internal_files/names.ts";
 import { withFacts } from "../../../protocol/records/facts.ts";
-import { nameError } from "../../../protocol/records/name.ts";
+import { isInternalFile, nameError } from "../../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../../protocol/requests.ts";
 import { SharedTexts } from "../../../protocol/wire/shared_texts.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
@@ -276,6 +276,8 @@ export class MirroredRing {
           while (!end.aborted) {
             this.#known = { cursor: next, at: this.#clock.now() };
             const answer = await client.watch(this.#prefix, next, { markers: true });
+            // A marker may close a folder, as after the rename of a private one.
+            if (answer.files.some(({ name }) => isInternalFile(name))) await this.audiences.ask(client);
             const hasAdvanced = answer.next !== next && !answer.missed;
             next = answer.next;
             for (const record of answer.files) this.#note(record);
