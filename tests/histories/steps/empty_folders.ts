@@ -8,6 +8,7 @@ import { skip } from "../clock.ts";
 import { foldersOf, isFolder, isWithin, parentOf } from "../names.ts";
 import { visitors } from "../people.ts";
 import { Ring, type Server } from "../servers.ts";
+import { hasProgramWritten } from "../typed_commands.ts";
 import type { StepKind } from "./step.ts";
 
 const names = ["Album/", "Album/Lake/", "Album/Lake/Day/", "pond/", "pond/Day/", "trip/"];
@@ -281,11 +282,12 @@ class Home {
     this.#undo = undefined;
   }
 
-  /** `ring undo` needs an ID only for an undo. */
-  #revert({ id, before, isUndo }: Command, via: Door): Promise<Command> {
-    return this.#runLogged(
+  /** `ring undo` needs an ID only for an undo, and for a program's write. */
+  async #revert({ id, before, isUndo }: Command, via: Door): Promise<Command> {
+    const needsId = isUndo || await hasProgramWritten(this.#ring.at(0), { since: id });
+    return await this.#runLogged(
       { after: before, isUndo: true },
-      (actor) => via === "cli" && !isUndo ? actor.ring("undo", "--yes") : sendUndo(actor, { id, via }),
+      (actor) => via === "cli" && !needsId ? actor.ring("undo", "--yes") : sendUndo(actor, { id, via }),
     );
   }
 

@@ -12,6 +12,7 @@ import { look } from "../view.ts";
 import { canUseS3, deletionsAt } from "./files.ts";
 import type { ByGuest, Dice, StepKind } from "./step.ts";
 import { isDeploy } from "../spared_files.ts";
+import { hasProgramWritten } from "../typed_commands.ts";
 
 interface Undo {
   readonly step: number;
@@ -83,9 +84,10 @@ export const undo: StepKind<Undo> = {
       changed.every((name) => isInRing(name) && !isFromBucket(model, name)) &&
       !setup.hasLittleRoom &&
       Date.now() - time < 86_400_000;
-    const send = (actor: Actor) =>
+    const needsId = async () => !isLast || await hasProgramWritten(scene.actor.server, { since: command });
+    const send = async (actor: Actor) =>
       via === "cli"
-        ? actor.ring("undo", ...isLast ? [] : [command], "--yes")
+        ? actor.ring("undo", ...await needsId() ? [command] : [], "--yes")
         : askPage(actor, { path: `_ring/undo?id=${command}`, writes });
     const sendToFull = (server: Server) => {
       actor.say(`# ${server.name} has joined with --max-bytes 1`);

@@ -86,6 +86,7 @@ export const reusedNames: StepKind<ReusedNames> = {
           await events[event](home);
           await home.checkTrash();
         }
+        await home.checkLargest();
         const wrongVersions: string[] = [];
         for (const name of [...oldPhotos, talk]) wrongVersions.push(...await findWrongVersions(ring.at(0), { name }));
         actor.server.crashes.push(...ring.at(0).crashes);
@@ -229,6 +230,15 @@ class Home {
       if (isDeleted && !listed.delete(sha256)) this.findings.wrongTrash.push(`the bin lacks a deleted ${name}`);
     }
     for (const name of listed.values()) this.findings.wrongTrash.push(`the bin has ${name}, which nobody has deleted`);
+  }
+
+  /** The web UI offers to free space if copies are protected, and never without the protection. */
+  async checkLargest(): Promise<void> {
+    const { largest } = JSON.parse((await this.#actor.http({ method: "GET", path: "_ring/protected.json" })).text);
+    const isWrong = this.#protects === false
+      ? largest !== undefined
+      : largest === undefined && this.#lastCopies.length > 0;
+    if (isWrong) this.findings.silentLosses.push(`the web UI names ${largest?.place ?? "no place"} as protected`);
   }
 
   /** Sends a request without new content, which always has room. */

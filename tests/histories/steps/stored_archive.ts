@@ -51,6 +51,10 @@ async function* play(
   }
   await owner.http({ method: "PUT", path: "Album/a.jpg", body: "a" });
   await owner.ring("key", "add", "guest", "--link", "--read", "Album/");
+  const { text } = await owner.http({ method: "GET", path: `_ring/audiences.json?folder=${folder}` });
+  if (JSON.parse(text).audiences[0]?.audience !== readers) {
+    yield `the web UI is not told that ${readers} read ${folder}`;
+  }
   const { isOk } = await owner.ring(command, local, "--to", folder);
   const stored = await findStored(server, folder);
   if (readers !== "nobody") {
