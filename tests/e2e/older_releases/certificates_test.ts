@@ -133,7 +133,7 @@ testReleases(
     await until(/error: 421/, { at: second, name: bakery, pebble: test });
     const { stdout } = await other.runClient(["--status", ...secret], released);
     assertMatch(stdout, /different certificate authorities for club\.test/);
-    assertEquals(other.stderr.includes("Ordering a certificate"), false);
+    assertEquals(other.stderr.includes("Ordering a certificate"), false, other.stderr);
 
     await start(first, { pebble: real, names });
     for (const at of [first, second]) await until(/^ok$/, { at, pebble: real });
