@@ -13,12 +13,15 @@ const removedFields = new Set(
     .split(" ").map((name) => `.${name} boolean`),
 );
 
+/** The changelog lists these, too. */
+const changedDefaults = new Set(["--max-file 1GiB"]);
+
 testReleases("every flag and exit code of a release still exists", async (machine, { program }) => {
   for (const topic of [[], ["server"], ["client"]]) {
     const args = [...topic, "--help"];
     const [then, now] = await Promise.all([machine.run(args, { program }), machine.run(args)]);
     assertEquals([then.code, now.code], [0, 0]);
-    assertHolds(flagsIn(now.stdout), flagsIn(then.stdout));
+    assertHolds(flagsIn(now.stdout), flagsIn(then.stdout).difference(changedDefaults));
     assertHolds(exitCodesIn(now.stdout), exitCodesIn(then.stdout));
   }
 });
