@@ -142,6 +142,7 @@ function chooseSetup(random: Random): Setup {
     ...(random.chance(0.12) && { hasMount: true }),
     ...(random.chance(0.1) && { hasLittleRoom: true }),
     ...(random.fork("page").chance(0.5) && { hasSeparatePage: true }),
+    ...(random.fork("last copies").chance(0.5) && { evictsLastCopies: true }),
   };
 }
 
@@ -576,6 +577,7 @@ export function describe(setup: Setup): string {
     hasDomain && " --domain site.test=aaa/",
     setup.lacksCertificate && " --acme REFUSING",
     hasLittleRoom && ` --max-bytes ${littleRoomBytes}`,
+    setup.evictsLastCopies && " --keep-at-least 0",
     setup.hasWebhook && " --notify URL",
     setup.hasHidden && ", all but the first with --hidden",
     !hasSeparatePage && !setup.site && "; ring login shared",

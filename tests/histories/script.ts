@@ -22,6 +22,8 @@ export interface Setup {
   readonly hasMount?: true;
   /** `--max-bytes`, so that versions are dropped and some writes are refused */
   readonly hasLittleRoom?: true;
+  /** `--keep-at-least 0`, so that last copies are evicted as they are by default after a week */
+  readonly evictsLastCopies?: true;
   /** Most files are large. */
   readonly hasLargeFiles?: true;
   /** The connection of each large transfer breaks again and again (`transfers.ts`). */

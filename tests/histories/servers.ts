@@ -523,6 +523,7 @@ export class Ring implements AsyncDisposable {
       ...(this.#setup.hasSeparatePage && { separatesPage: (isNewRing) => isNewRing }),
       ...(this.#setup.hasTroubles && { keepVersionsMs: yearMs }),
       ...(hasLittleRoom && { bytesMax: littleRoomBytes, siteReserveBytes: 0 }),
+      ...(this.#setup.evictsLastCopies && { keepAtLeastMs: 0 }),
       ...(previous !== undefined && { previous: previous.address }),
       ...(hasHidden && reachable !== undefined && { isHidden: true }),
       ...(this.webhook && !lacksNotify && { notify: { url: this.webhook.urlFor(`server ${number}`) } }),

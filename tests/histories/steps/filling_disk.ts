@@ -35,7 +35,10 @@ export const fillingDisk: StepKind<FillingDisk> = {
     setup.hasBreaks ? undefined : {
       async run() {
         actor.say(`# in a new ring, files take ${percent} % of the disk; then a dump each day, and: ${days.join(" ")}`);
-        await using ring = await Ring.start({ servers: 1 }, `${Deno.cwd()}/ring${id}`);
+        await using ring = await Ring.start(
+          { servers: 1, ...setup.evictsLastCopies && { evictsLastCopies: true } },
+          `${Deno.cwd()}/ring${id}`,
+        );
         const server = ring.at(0);
         using disk = new SmallDisk(server.directory, { freeBytes: 100 * fileBytes, isReported: true });
         const home = new Household(server, disk);
