@@ -1,5 +1,5 @@
 /** The place of a mirror: private folders, and what a mirror says about who can read its files. */
-import { assertEquals, assertMatch, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { choosePlace, type MirroredPlace } from "../../../lib/sync/mirror/start/mirrored_place.ts";
 import { testWithoutSite } from "../../cli/owner.ts";
 
