@@ -3,6 +3,7 @@ import type { DeletedAnswer, DeletedRequest, HistoryRequest, LogAnswer, PlanAnsw
 import type { FileRecord } from "../ring/file_record.ts";
 import type { BodyReader } from "../storage/store.ts";
 import type { KeyRights } from "./key_rights.ts";
+import type { Problem } from "./problem.ts";
 
 /**
  * The state of a file at a time: its record, `"missing"` if there was none, `"forgotten"` if that is not known any
@@ -46,6 +47,11 @@ export interface Past {
   versions(name: string): readonly FileRecord[];
   /** When a version ended, in milliseconds since 1970; `undefined` if this server does not have it. */
   endOf(version: FileRecord): number | undefined;
+  /**
+   * Refuses a version that another server has purged, or if the others cannot tell. Call this before you send a version
+   * from a server that may not be current.
+   */
+  refusePurged(version: Pick<FileRecord, "name" | "stamp">): Promise<Problem | undefined>;
   /** Opens the content of a version; `undefined` if this server does not have it. */
   openBody(sha256: string): BodyReader | undefined;
   /** The next names after `after`, each with all its {@linkcode versions}. `next` is present if there are more. */

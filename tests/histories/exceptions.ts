@@ -37,8 +37,6 @@ const aboutFiles = {
   usedFolder:
     "Public folders whose paths others depend on stay, and are published by name: buckets, mounts, and the folders of other domains, mirrors, share links and programs.",
   oneCommand: "The writes of one program count as one command as long as they are less than ten seconds apart.",
-  purgedLate:
-    "A server that is down deletes the file when it has caught up. Until then, it can send the file's versions to clients that may write it.",
   catchingUp: "A server that is catching up may refuse a file until it knows who may read it.",
 } as const;
 

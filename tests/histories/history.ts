@@ -39,7 +39,7 @@ import { Machines } from "./mirrors/machines.ts";
 import { machineKinds, planBesideMirrors } from "./mirrors/steps.ts";
 import { type Intent, Model } from "./model.ts";
 import { contentsIn, isLarge, isWithin, passwordIn, site } from "./names.ts";
-import { isWriterOf, type Person, visitors } from "./people.ts";
+import { type Person, visitors } from "./people.ts";
 import { pictureDoor } from "./photos.ts";
 import { RingPrivacy } from "./ring_privacy.ts";
 import { check, type Evidence } from "./rules.ts";
@@ -368,10 +368,9 @@ class History implements AsyncDisposable {
     // A key that this server did not know yet has to connect again.
     await server.disconnect();
     const early = ({ door }: { door: string }) => `${door} of ${server.name}, which is catching up`;
-    const exceptionFor = ({ person, name, version, answer }: Sent): Exception | undefined =>
-      version?.isPurged && isWriterOf(person, name) ? "purgedLate" : answer?.status === 401 ? "catchingUp" : undefined;
+    const exceptionFor = ({ answer }: Sent): Exception | undefined => answer?.status === 401 ? "catchingUp" : undefined;
     this.#early.push({
-      sent: sent.filter((one) => exceptionFor(one) !== "purgedLate").map((one) => ({
+      sent: sent.map((one) => ({
         ...one,
         door: one.door === pictureDoor ? one.door : early(one),
         // It never says that a file is missing, and a content that it sends is the newest one.

@@ -1,4 +1,4 @@
-/** Planted bugs in the protection of first contents, and in restores. */
+/** Planted bugs in the protection of first contents, in restores and in purges. */
 import type { PlantedBug } from "./planted_bugs.ts";
 
 /** These bugs. */
@@ -30,5 +30,12 @@ export const versionBugs: readonly PlantedBug[] = [
     file: "lib/protocol/records/command_kind.ts",
     find: '"restore", "restoreBackup"]',
     replace: '"restore"]',
+  },
+  {
+    name: "a server that is catching up sends a purged version",
+    rule: "purge",
+    file: "lib/files/versions/missed_purges.ts",
+    find: "purgedBefore(mark) > stamp",
+    replace: "false",
   },
 ];

@@ -8,6 +8,8 @@ import { takeSmall } from "../../storage/body.ts";
 import type { Answered } from "../../storage/store.ts";
 import type { Files, Refusal } from "../backend.ts";
 import { nameForms, receiveFile, sourceOf } from "../file_request.ts";
+import type { Problem } from "../problem.ts";
+import { versionGone } from "./missed_purges.ts";
 import { factsToRestore } from "./past_steps.ts";
 
 /** A version of a file. */
@@ -30,18 +32,17 @@ export function refuseOverDue(backend: Files, name: string): Refusal | undefined
 }
 
 /** Answers a GET of one version of a file. */
-export function openVersion(backend: Files, version: Version): Answered {
+export async function openVersion(backend: Files, { item, stamp }: Version): Promise<Answered> {
   const type = "GET";
-  const { item, stamp } = version;
+  const refuse = ({ status, detail }: Problem): Answered => ({ answer: { type, item, status, error: detail } });
+  const purged = await backend.past.refusePurged({ name: item, stamp });
+  if (purged !== undefined) return refuse(purged);
   const record = backend.past.versions(item).find((record) => record.stamp === stamp);
   const body = record?.deleted ? undefined : record && backend.openBody(record.sha256);
   if (body === undefined && record?.deleted !== true && isDue(backend, record)) {
-    return { answer: { type, item, status: 503, error: lacksNewest } };
+    return refuse({ status: 503, detail: lacksNewest });
   }
-  if (record === undefined || body === undefined) {
-    const error = "This server no longer has this version";
-    return { answer: { type, item, status: 404, error } };
-  }
+  if (record === undefined || body === undefined) return refuse(versionGone);
   return { answer: { type, item, status: 200, ...describeFile(record) }, body };
 }
 
@@ -51,7 +52,7 @@ export async function restoreVersion(
   { item, stamp, replaces }: Extract<HistoryRequest, { type: "RESTORE" }>,
 ): Promise<FileAnswer> {
   const type = "RESTORE";
-  const { answer: version, body } = openVersion(backend, { item, stamp });
+  const { answer: version, body } = await openVersion(backend, { item, stamp });
   // Sends only a small body: a large one is on every server that has the version, and the others fetch it.
   const bytes = takeSmall(body);
   const { sha256, size = 0, contentType = "", modified } = version;
