@@ -151,6 +151,8 @@ export type Input =
   | { readonly type: "abandon"; readonly names: readonly string[] }
   /** A stored change has these names, which may be private due files (`repair/private_due.ts`). */
   | { readonly type: "reviewDue"; readonly names: readonly string[] }
+  /** No live server has stored this private due file, but its body is on this disk. */
+  | { readonly type: "storeDue"; readonly name: string }
   /** The owner has given up the private due files. */
   | { readonly type: "giveUpDue" }
   /** The host needs a `log` with all private due records. */

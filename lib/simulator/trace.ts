@@ -112,6 +112,7 @@ export class Trace {
         return `moving ${input.token}`;
       case "abandon":
       case "reviewDue":
+      case "storeDue":
       case "giveUpDue":
       case "rewriteDue":
       case "deployed":
@@ -147,7 +148,9 @@ export class Trace {
       case "COMPARE":
         return `COMPARE ${message.sequence} after "${message.after}"${message.within ? ", first files" : ""}`;
       case "PAGE":
-        return `PAGE ${message.sequence} of ${message.records.length}${message.partial ? ", partial" : ""}`;
+        return `PAGE ${message.sequence} of ${message.due ? `${message.due.length} due` : message.records.length}${
+          message.partial ? ", partial" : ""
+        }`;
       case "MISSED":
         return "MISSED";
       case "REFUSE":

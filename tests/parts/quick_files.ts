@@ -150,6 +150,7 @@ await loadPart({
   "tests/ring/membership/slow_server_test.ts": () => import("../ring/membership/slow_server_test.ts"),
   "tests/ring/node_test.ts": () => import("../ring/node_test.ts"),
   "tests/ring/pack_test.ts": () => import("../ring/pack_test.ts"),
+  "tests/ring/repair/awaited_test.ts": () => import("../ring/repair/awaited_test.ts"),
   "tests/ring/repair/completeness_test.ts": () => import("../ring/repair/completeness_test.ts"),
   "tests/ring/repair/due_records_test.ts": () => import("../ring/repair/due_records_test.ts"),
   "tests/ring/repair/file_recovery_test.ts": () => import("../ring/repair/file_recovery_test.ts"),

@@ -5,6 +5,7 @@ import { hash } from "node:crypto";
 import { describeFailure } from "../../lib/cli/failure.ts";
 import { OwnState } from "../../lib/server/backend/own_state.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../cli/owner.ts";
+import { recordOf } from "../ring/sample.ts";
 import { atPage, fill, visit } from "../server/access/site_ring.ts";
 import { checkIntervalMs, pictureOf, startSecond, withoutBodies } from "../server/club.ts";
 import { replaceMethod } from "../server/double.ts";
@@ -160,9 +161,11 @@ testAsOwner("a 503 that lasts until a server returns does not ask for a retry wi
 
 testAsOwner("a name with an open outcome closes its folder, and no other", async (owner) => {
   await fill(owner, { "docs/a/b.txt": "b", "docs/c.txt": "c" });
-  using _ = replaceMethod(OwnState.prototype, "lackingIn", () =>
+  const open = recordOf("docs/a/open.txt", "open");
+  using _ = replaceMethod(OwnState.prototype, "stateOf", () => (name) => name === open.name ? "missing" : "here");
+  using __ = replaceMethod(OwnState.prototype, "missingIn", () =>
     function* (prefix, after = "") {
-      yield* ["docs/a/open.txt"].filter((name) => name.startsWith(prefix) && name > after);
+      if (open.name.startsWith(prefix) && open.name > after) yield open;
     });
   const body = '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype></lockinfo>';
   await assertStatuses(owner, [

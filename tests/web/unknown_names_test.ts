@@ -12,7 +12,11 @@ const lockInfo = '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><loc
 
 /** The server may lack any file outside its site until the result is disposed of. */
 function withUnknownNames(): Disposable {
-  return replaceMethod(OwnState.prototype, "mayLack", () => (name) => !name.startsWith("www/"));
+  return replaceMethod(OwnState.prototype, "stateOf", () =>
+    function (this: OwnState, name) {
+      const isFile = this.lookStored(name)?.sha256 !== undefined && !this.lookStored(name)?.deleted;
+      return isFile || `${name}/`.startsWith("www/") ? "here" : "unknown";
+    });
 }
 
 testAsOwner("with unknown names, requests for whole folders and for missing files get 503", async (owner) => {

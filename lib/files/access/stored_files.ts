@@ -8,6 +8,7 @@
 import { describeFile, type FileRecord } from "../../ring/file_record.ts";
 import type { Answered } from "../../storage/store.ts";
 import type { Files } from "../backend.ts";
+import { isDue, isUnstored } from "../missing.ts";
 import { overlay } from "../view.ts";
 import { aclOf } from "./private_folders.ts";
 
@@ -15,12 +16,12 @@ import { aclOf } from "./private_folders.ts";
 export function storedFiles(files: Files): Files {
   const look = (name: string): FileRecord | undefined => {
     const newest = files.look(name);
-    return files.server.due.has(name) && aclOf(newest) !== "private" ? files.server.lookStored(name) : newest;
+    return isDue(files, name) && aclOf(newest) !== "private" ? files.server.lookStored(name) : newest;
   };
   return overlay(files, {
     look,
     request: (ask, options) =>
-      ask.type === "GET" && !ask.bodyLost && files.server.isOutOfReach(ask.item)
+      ask.type === "GET" && !ask.bodyLost && isUnstored(files, ask.item)
         ? Promise.resolve(open(files, { item: ask.item, record: look(ask.item) }))
         : files.request(ask, options),
   });

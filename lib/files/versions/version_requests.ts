@@ -8,6 +8,7 @@ import { takeSmall } from "../../storage/body.ts";
 import type { Answered } from "../../storage/store.ts";
 import type { Files, Refusal } from "../backend.ts";
 import { nameForms, receiveFile, sourceOf } from "../file_request.ts";
+import { isDue, isMissing } from "../missing.ts";
 import type { Problem } from "../problem.ts";
 import { versionGone } from "./missed_purges.ts";
 import { factsToRestore } from "./past_steps.ts";
@@ -21,14 +22,14 @@ interface Version {
 const lacksNewest = "This server lacks the newest version of this file: ask the server that has it, or start it";
 
 /** Whether a record is the current one of its name, and this server has not stored it. */
-function isDue(backend: Files, record: FileRecord | undefined): boolean {
-  return record !== undefined && backend.server.due.has(record.name) &&
+function isDueVersion(backend: Files, record: FileRecord | undefined): boolean {
+  return record !== undefined && isDue(backend, record.name) &&
     backend.look(record.name)?.stamp === record.stamp;
 }
 
 /** Refuses to put an older version in the place of a content that nobody can look at now. */
 export function refuseOverDue(backend: Files, name: string): Refusal | undefined {
-  return backend.server.lacksContent(name) ? { status: 503, error: lacksNewest } : undefined;
+  return isMissing(backend, name) ? { status: 503, error: lacksNewest } : undefined;
 }
 
 /** Answers a GET of one version of a file. */
@@ -39,7 +40,7 @@ export async function openVersion(backend: Files, { item, stamp }: Version): Pro
   if (purged !== undefined) return refuse(purged);
   const record = backend.past.versions(item).find((record) => record.stamp === stamp);
   const body = record?.deleted ? undefined : record && backend.openBody(record.sha256);
-  if (body === undefined && record?.deleted !== true && isDue(backend, record)) {
+  if (body === undefined && record?.deleted !== true && isDueVersion(backend, record)) {
     return refuse({ status: 503, detail: lacksNewest });
   }
   if (record === undefined || body === undefined) return refuse(versionGone);

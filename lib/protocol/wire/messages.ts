@@ -14,6 +14,7 @@ import {
   inlineBytesMax,
   isPack,
   nameBytesMax,
+  pageRecordsMax,
 } from "../../ring/file_record.ts";
 import { membersMax } from "../../ring/membership/member.ts";
 import {
@@ -60,6 +61,7 @@ import {
 import { isStagedByMirror } from "../records/origin.ts";
 import { quoteText } from "../records/name.ts";
 import { answerReaders, type ClientAnswer, type ClientRequest, type ErrorAnswer, requestReaders } from "../requests.ts";
+import { readDueEntry, readIds } from "./due_entries.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
 import { messageForLastRelease, statusForLastRelease } from "./last_release.ts";
 import { ProtocolError } from "./protocol_error.ts";
@@ -71,8 +73,6 @@ const readMember = objectOf(memberFields, { web: readWeb });
 
 /** Reads a list of members. */
 const readMembers = listOf(readMember, membersMax);
-
-const readIds = listOf(readId, membersMax);
 
 const readLacks = listOf(objectOf({ id: readId, files: readCount }, { known: readCount }), membersMax);
 
@@ -177,6 +177,7 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
       },
       {
         bodies: readTrue,
+        due: readTrue,
         within: objectOf({
           places: listOf(textUpTo(nameBytesMax), placesMax),
           pages: listOf(readDigest, pageDigestsMax),
@@ -197,6 +198,9 @@ const memberReaders = new Map<string, Reader<MemberMessage>>([
         lacks: readLacks,
         collectedUpTo: readStamp,
         firstFilesAt: readIds,
+        named: readIds,
+        awaited: readIds,
+        due: listOf(readDueEntry, pageRecordsMax),
       },
     ),
   ],

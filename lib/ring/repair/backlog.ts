@@ -5,6 +5,7 @@
 import type { FileRecord } from "../file_record.ts";
 import type { MemberId } from "../membership/member.ts";
 import type { Parts } from "../parts.ts";
+import { type DueEntry, recordsIn } from "./due_set.ts";
 
 /** The private files that one pull has found. */
 export class Backlog {
@@ -12,6 +13,8 @@ export class Backlog {
   newer: Set<string> | undefined = new Set();
   /** How many listed records are neither stored nor due yet. */
   undecided = 0;
+  /** Whether all due records of the source have fitted. */
+  hasAllDue = true;
   readonly #source: MemberId;
   readonly #parts: Parts;
   #waiting: FileRecord[] = [];
@@ -29,22 +32,38 @@ export class Backlog {
 
   /** Compares records with the disk, and adds the newer ones. Calls `then` with the others. */
   add(records: readonly FileRecord[], then: (others: readonly FileRecord[]) => void): void {
-    const { effects, privateDue } = this.#parts;
-    const [newer, others]: [FileRecord[], FileRecord[]] = [[], []];
+    if (records.length === 0) return;
     this.undecided += records.length;
-    for (const record of records) {
-      effects.look(record.name, (own) => {
-        const due = privateDue.newestConfirmed(record.name, undefined);
-        // A full server lists the same records again and again, and keeps each only once.
-        if (record.stamp > (own?.stamp ?? "")) newer.push(due?.stamp === record.stamp ? due : record);
-        else others.push(record);
-        if (newer.length + others.length < records.length) return;
-        this.undecided -= records.length;
-        this.#makeDue(newer);
-        this.#waiting.push(...newer);
-        then(others);
-      });
-    }
+    this.#parts.privateDue.findNewer(records, ({ newer, others }) => {
+      this.undecided -= records.length;
+      this.#makeDue(newer);
+      this.#waiting.push(...newer);
+      then(others);
+    });
+  }
+
+  /**
+   * Makes the source's own due records due here, unless the disk has them. `holders` are the members that are gone, and
+   * may have their bodies. Calls `then` afterwards.
+   */
+  addDue(entries: readonly DueEntry[], { holders, then }: { holders: readonly MemberId[]; then: () => void }): void {
+    const { missingNames, privateDue, effects } = this.#parts;
+    const records = entries.filter(({ name }) => missingNames.isPrivate(name)).flatMap(recordsIn);
+    const open = new Map(
+      entries.flatMap(({ unconfirmed = [] }) => unconfirmed).map((one) => [one.record, one.holders]),
+    );
+    this.undecided += records.length;
+    privateDue.findNewer(records, ({ newer }) => {
+      this.undecided -= records.length;
+      const fit = [missingNames.addReported(newer.filter((record) => !open.has(record)), { holders })];
+      for (const record of newer.filter(({ name, stamp }) => !privateDue.isUnconfirmed(name, stamp))) {
+        const gone = open.get(record)?.filter((id) => holders.includes(id)) ?? [];
+        const holding = { holders: gone, settledAt: effects.now.monotonic };
+        if (gone.length > 0) fit.push(missingNames.addReported([record], holding));
+      }
+      this.hasAllDue &&= !fit.includes(false);
+      then();
+    });
   }
 
   /** Takes the next records whose bodies are to be fetched. */
@@ -66,7 +85,7 @@ export class Backlog {
   }
 
   #makeDue(records: readonly FileRecord[]): void {
-    if (!this.#parts.lackNames.add(records, { holders: [this.#source] })) this.newer = undefined;
+    if (!this.#parts.missingNames.add(records, { holders: [this.#source] })) this.newer = undefined;
     for (const { name } of records) this.newer?.add(name);
   }
 }

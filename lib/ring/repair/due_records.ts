@@ -75,8 +75,7 @@ export class DueRecords extends DueSet {
     this.#omittedAt = [];
   }
 
-  protected noteOnDisk(name: string, { isEnded }: { readonly isEnded: boolean }): void {
-    if (isEnded) this.parts.repair.completeness.noteDueStored();
+  protected noteOnDisk(name: string): void {
     // A saved entry does no harm while the disk has its record. So it can wait for the next `save`.
     this.#changed.add(name);
     if (this.isEmpty) this.noteChange(name);

@@ -48,8 +48,8 @@ export abstract class DueSet {
   protected abstract counts(record: FileRecord, before: FileRecord | undefined): boolean;
   /** Called when readers may get another record of this name. */
   protected abstract noteChange(name: string): void;
-  /** Called when the disk has a record of a due name. `isEnded` says whether that has ended the confirmed one. */
-  protected abstract noteOnDisk(name: string, options: { readonly isEnded: boolean }): void;
+  /** Called when the disk has a record of a due name. */
+  protected abstract noteOnDisk(name: string): void;
 
   get isEmpty(): boolean {
     return this.#confirmed.size + this.#unconfirmed.size === 0;
@@ -172,9 +172,9 @@ export abstract class DueSet {
   /** The disk has this record. */
   noteStored({ name, stamp }: FileRecord): void {
     if (!this.has(name)) return;
-    const isEnded = (this.#confirmed.get(name)?.stamp ?? "") <= stamp && this.#confirmed.delete(name);
+    if ((this.#confirmed.get(name)?.stamp ?? "") <= stamp) this.#confirmed.delete(name);
     this.#keepUnconfirmed(name, ({ record }) => record.stamp > stamp);
-    this.noteOnDisk(name, { isEnded });
+    this.noteOnDisk(name);
   }
 
   /** Drops the records that the disk has, as after a start or a change of many files. */
@@ -235,4 +235,9 @@ export function mergeDue(entries: Map<string, DueEntry>, changes: readonly DueEn
     if (entry.confirmed === undefined && entry.unconfirmed === undefined) entries.delete(entry.name);
     else entries.set(entry.name, entry);
   }
+}
+
+/** All records of an entry. */
+export function recordsIn({ confirmed, unconfirmed = [] }: DueEntry): readonly FileRecord[] {
+  return [...confirmed === undefined ? [] : [confirmed], ...unconfirmed.map(({ record }) => record)];
 }

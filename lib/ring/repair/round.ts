@@ -5,7 +5,7 @@
  */
 import { isLive, type Member, type MemberId } from "../membership/member.ts";
 import type { Parts } from "../parts.ts";
-import type { CompleteList } from "./lack_names.ts";
+import type { CompleteList } from "./missing_names.ts";
 import { pageTimeoutMs, Pull } from "./pull.ts";
 
 /** How long a server that could not catch up waits at most before it tries again, in milliseconds. */
@@ -152,16 +152,17 @@ export class Round {
     this.pull?.wake();
   }
 
-  /** A pull has listed all private files of its source. */
-  handleListEnd(source: MemberId, list: CompleteList): void {
-    if (!this.#mustStartOver) this.#parts.lackNames.noteList(source, list);
+  /** A pull has listed all private files of its source. `list` is absent if their names have not fitted. */
+  handleListEnd({ source, facts }: Pull, list: CompleteList | undefined): void {
+    this.#parts.awaited.noteList(source, facts);
+    if (!this.#mustStartOver && list !== undefined) this.#parts.missingNames.noteList(source, list);
   }
 
   /** A pull has brought everything that its source has, or its source does not answer. */
   handlePullEnd(pull: Pull, reason: "complete" | "silent"): void {
     const { source, begunIn, hasFailed, isPartial, facts } = pull;
     const { membership, peers, ownDelays, repair: { completeness } } = this.#parts;
-    if (reason === "complete" && !this.isFirst && !this.#mustStartOver) completeness.noteCounted(source);
+    if (reason === "complete" && !this.isFirst && !hasFailed) this.#parts.awaited.noteList(source, facts);
     if (reason === "complete" && !hasFailed && !this.#mustStartOver) {
       if (this.isFirst) completeness.noteListed(facts);
       else completeness.noteFirstFiles(facts);
@@ -192,11 +193,11 @@ export class Round {
    * again.
    */
   #noticeLosses(): void {
-    const { lackNames, membership: { others }, peers } = this.#parts;
+    const { missingNames, membership: { others }, peers } = this.#parts;
     if (others === this.#others) return;
     const live = new Set(others.map(({ id }) => id));
     if (this.#others.some(({ id }) => !live.has(id) && !peers.of(id).isListed)) {
-      for (const id of live) lackNames.noteLapse(id);
+      for (const id of live) missingNames.noteLapse(id);
     }
     const isLost = this.#others.some(({ id }) => !live.has(id) && this.#results.get(id) !== "complete");
     this.#others = others;

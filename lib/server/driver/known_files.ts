@@ -4,6 +4,7 @@
  * A due record replaces the stored one, which then counts as an older version. If its body is not here, readers treat it
  * as a file whose body is lost: they ask the core, which fetches it or answers 503.
  */
+import type { NameState } from "../../files/backend.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import type { Node } from "../../ring/node.ts";
@@ -88,9 +89,14 @@ export class KnownFiles {
     return name === undefined ? !this.#node.known.isEmpty : this.#node.known.has(name);
   }
 
-  /** See `ServerState.isOutOfReach`. */
+  /** Whether a name is due, and no live server has stored it; without a name, whether any private file may be. */
   isOutOfReach(name?: string): boolean {
     return name === undefined ? this.#node.hasPrivateDueOutOfReach : this.#node.isOutOfReach(name);
+  }
+
+  /** Whether any member has files whose names this server does not know. */
+  get hasUnknownMembers(): boolean {
+    return this.#node.hasUnknownMembers;
   }
 
   /** The record of a name that counts; `stored` is that of the disk. */
@@ -114,20 +120,27 @@ export class KnownFiles {
     return (hasFailed || this.#node.isOutOfReach(name)) && this.lacksBody(name);
   }
 
-  /** See `ServerState.lacksContent`. */
-  lacksContent(name: string): boolean {
-    return this.#node.privateDue.has(name) && this.isUnserved(name);
+  /** The state of a name that is due. */
+  stateOfDue(name: string): NameState {
+    if (!this.#node.isOutOfReach(name)) return "elsewhere";
+    return this.#findMissing(name) === undefined ? "unstored" : "missing";
   }
 
-  /** See `ServerState.lackingIn`. */
-  *lackingIn(prefix: string, after = ""): Generator<string, void> {
-    const node = this.#node;
-    if (!node.hasPrivateDueOutOfReach) return;
+  /** See `ServerState.missingIn`. */
+  *missingIn(prefix: string, after = ""): Generator<FileRecord, void> {
+    if (!this.#node.hasPrivateDueOutOfReach) return;
     for (const name of this.#overlay.privateNamesIn({ prefix, after })) {
-      // A body without its record does not count: it may be staged, or an older version, and go at any time.
-      const hasContent = node.known.isUnconfirmed(name) || (node.known.newest(name, undefined)?.size ?? 0) > 0;
-      if (hasContent && node.isOutOfReach(name)) yield name;
+      const record = this.#findMissing(name);
+      if (record !== undefined) yield record;
     }
+  }
+
+  /** A body on the disk does not count: it may go at any time, until `found_bodies.ts` has stored its record. */
+  #findMissing(name: string): FileRecord | undefined {
+    const node = this.#node;
+    const record = node.privateDue.has(name) ? node.known.newest(name, undefined) : undefined;
+    if (record === undefined || !node.isOutOfReach(name)) return undefined;
+    return record.size > 0 || node.known.isUnconfirmed(name) ? record : undefined;
   }
 
   /** Call this after each step of the core. */

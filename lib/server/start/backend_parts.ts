@@ -143,7 +143,16 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   };
   const statusAnswers = new StatusAnswers(backend, { ...facts, hasSecret, folders, privacyKeeper, siteChanges });
   const addresses = { web: urls?.ring ?? "", files: urls?.files ?? "", page };
-  const server = new OwnState(backend, { ...addresses, isForVisitors, driver, activity, domains, links });
+  const server = new OwnState(backend, {
+    ...addresses,
+    hasSecret,
+    names,
+    isForVisitors,
+    driver,
+    activity,
+    domains,
+    links,
+  });
   const { defaultSite } = privacyKeeper;
   backend.connect({ ...rules, server, past, privacy, defaultSite, siteChanges, computerKeeper, statusAnswers });
 

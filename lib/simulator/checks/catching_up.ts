@@ -203,7 +203,8 @@ export class Returns {
     account.comparing = undefined;
     if (input.type !== "message") return;
     const { message } = input;
-    const isCatchingUp = message.type === "COMPARE" && message.after === "" && message.member.status === "joining";
+    const isCatchingUp = message.type === "COMPARE" && message.after === "" && !message.due &&
+      message.member.status === "joining";
     if (isCatchingUp) {
       account.comparing = message.from;
       this.#comparedSince.set(`${process.id} ${message.from}`, true);

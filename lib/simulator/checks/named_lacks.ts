@@ -3,13 +3,14 @@
  * to know a record follows from messages and disks alone.
  *
  * A server has to know a record if it was live when the write was acknowledged, or if the record was in a list of which
- * it has received each page in time. That outlasts a restart, unless its log was lost.
+ * it has received each page in time, or if the only other live server had to know it when it sent that list. That outlasts a restart, unless its log was lost.
  *
  * - `replaced`: it never answers with an older record, and says 404 only for a deletion.
  * - `partial`: while it claims to know the names of a member, it knows all that the member had when they last met. The
- *   shell acts on whole folders then.
+ *   shell acts on whole folders then. After a start, it waits for the members that were live, until it has had a list.
  * - `needless`: it makes that claim after a complete list, and keeps it when it is left alone, also after a restart.
- *   Alone, it answers at once for each file that it has stored.
+ *   Alone, it answers at once for each file that it has stored. The list of an awaited member that waits for nobody
+ *   ends its wait.
  */
 import { changeName, type FileRecord } from "../../ring/file_record.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
@@ -33,6 +34,10 @@ interface List {
   readonly source: MemberId;
   readonly begunAt: number;
   readonly records: FileRecord[];
+  /** The records that the source has to know, if it can pass on their names. */
+  readonly passed: readonly FileRecord[];
+  /** Whether the source has said that it waits for a member. */
+  isWaiting?: boolean;
   /** The page that was asked for last, and when that request times out. */
   request: { readonly sequence: number; readonly until: number };
 }
@@ -57,6 +62,8 @@ interface Account {
   disturbedAt: number;
   /** The other members after the last step. */
   others: readonly Member[];
+  /** The running process, the members that were live at its start, and whether a list may have ended its wait. */
+  start?: { readonly process: Process; readonly live: readonly MemberId[]; hasList: boolean };
 }
 
 /** Checks the servers of a world with private files. */
@@ -98,10 +105,19 @@ export class NamedLacks {
     const message = input.type === "message" ? input.message : undefined;
     const { list } = account;
     const isAwaited = list?.process === process && this.#world.now < list.request.until;
+    if (account.start?.process !== process) {
+      const live = process.members.filter((member) => member.id !== process.id && isLive(member)).map(({ id }) => id);
+      account.start = { process, live, hasList: false };
+    }
+    if (message?.type === "PAGE" && message.next === undefined) account.start.hasList = true;
     if (isAwaited && message?.type === "PAGE" && list.request.sequence === message.sequence) {
-      if (list.records.push(...message.records) === message.records.length) this.#noteMeeting(account, list);
+      if (list.isWaiting === undefined) this.#noteMeeting(account, list);
+      list.isWaiting ??= message.awaited !== undefined;
+      list.records.push(...message.records);
       if (message.next === undefined && this.#hasSite(process)) {
-        this.#world.schedule(quietMs + 3 * this.#world.syncMsMax, () => this.#noteList(account, list));
+        // A request for the due records continues the list.
+        const note = () => list.request.sequence === message.sequence && this.#noteList(account, list);
+        this.#world.schedule(quietMs + 3 * this.#world.syncMsMax, note);
       }
     }
     this.#noteEvents(account, { process, message, effects });
@@ -110,15 +126,25 @@ export class NamedLacks {
     if (input.type === "looked" && listsSiteAgain) account.listed.clear();
     for (const effect of effects) {
       if (effect.type !== "send" || effect.message.type !== "COMPARE" || effect.message.within !== undefined) continue;
-      const { to: source, after, sequence, member } = effect.message;
+      const { to: source, after, sequence, member, due } = effect.message;
       const request = { sequence, until: this.#world.now + pageTimeoutMs };
       if (member.status !== "joining") delete account.list;
-      else if (after === "") account.list = { process, source, begunAt: this.#world.now, records: [], request };
-      else if (account.list !== undefined) account.list.request = request;
+      else if (after === "" && !due) {
+        const passed = account.others.length === 1 ? this.#findPassed(source) : [];
+        account.list = { process, source, begunAt: this.#world.now, records: [], passed, request };
+      } else if (account.list !== undefined) account.list.request = request;
     }
     for (const id of account.listed.keys()) {
       assertCheck(process.knowsNamesAt(id), "needless", () => `${name} has a whole list of ${id}, but not its names`);
     }
+  }
+
+  /** The records that a member has to know, if it claims to know all names. */
+  #findPassed(id: MemberId): readonly FileRecord[] {
+    const server = this.#world.servers.find(({ disk }) => disk.id === id);
+    const process = server?.process;
+    if (server === undefined || !process?.members.every((member) => process.knowsNamesAt(member.id))) return [];
+    return this.#accountOf(server.disk).known.values().map(({ record }) => record).toArray();
   }
 
   /** Looks for the events of a step that break a list off, or after which a server needs a new one. */
@@ -152,7 +178,12 @@ export class NamedLacks {
       this.#world.previouslyDisturbedAt < begunAt;
     if (!isWhole || !this.#hasSite(process)) return;
     account.listed.set(source, process);
-    for (const record of records.filter((record) => this.#isPrivate(record))) this.#note(account, record);
+    for (const record of [...records, ...list.passed]) if (this.#isPrivate(record)) this.#note(account, record);
+    assertCheck(
+      list.isWaiting === true || !account.start?.live.includes(source) || process.completeness?.awaited === undefined,
+      "needless",
+      () => `A server has the list of ${source}, for which it has waited, but goes on waiting`,
+    );
   }
 
   /** A list of all files counts only after the list of the site. */
@@ -203,7 +234,14 @@ export class NamedLacks {
 
   /** Checks a lone server that would list its folders, as it counts files of no member without their names. */
   #assertWhole({ disk, name }: Server, process: Process): void {
-    const holders = process.completeness?.onlyAt ?? [];
+    const { onlyAt: holders = [], awaited = [] } = process.completeness ?? {};
+    const { live = [], hasList = true } = this.#accountOf(disk).start ?? {};
+    const unmet = process.members.find(({ id, status }) => live.includes(id) && status !== "forgotten");
+    assertCheck(
+      hasList || unmet === undefined || awaited.length > 0,
+      "partial",
+      () => `${name} has started alone, and lists its folders without the files of ${unmet?.id}`,
+    );
     if (!holders.every(({ id }) => process.knowsNamesAt(id))) return;
     const isLacking = ({ name, stamp }: FileRecord) => stamp > (disk.look(name)?.stamp ?? "");
     for (const [id, { list, records }] of this.#accountOf(disk).met) {

@@ -17,7 +17,7 @@
 import type { DatabaseSync } from "node:sqlite";
 import { parseAddress } from "../../ring/address.ts";
 import { type Member, type MemberId, memberStatuses } from "../../ring/membership/member.ts";
-import type { Lack } from "../../ring/repair/completeness.ts";
+import type { Lack } from "../../ring/repair/missing_names.ts";
 import { isStamp, type Stamp, StampClock, stampMillis, stampZero } from "../../ring/stamp.ts";
 import { sha256Of } from "../body.ts";
 import { columnNames as recordColumns } from "../database/record_row.ts";

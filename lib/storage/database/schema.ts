@@ -11,7 +11,7 @@ import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { convertTables, oldFormats } from "../../conversions/store_formats.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { openSqlite } from "../../runtime/system/sqlite.ts";
-import { listOf, objectOf, readCount, readId, readStamp } from "../../protocol/field.ts";
+import { listOf, objectOf, readCount, readId, readStamp, readTrue } from "../../protocol/field.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type Member, type MemberId, membersMax, memberStatuses } from "../../ring/membership/member.ts";
 import { type Stamp, stampZero } from "../../ring/stamp.ts";
@@ -294,9 +294,10 @@ export class FormatMark {
 }
 
 const readCompleteness = objectOf({}, {
-  lacks: listOf(objectOf({ id: readId, files: readCount }, { known: readCount }), membersMax),
+  lacks: listOf(objectOf({ id: readId, files: readCount }, { known: readCount, isReported: readTrue }), membersMax),
   collectedUpTo: readStamp,
   firstFilesAt: listOf(readId, membersMax),
+  awaited: listOf(readId, membersMax),
 });
 
 /** Decodes the row of the table `completeness`. A damaged one has no facts. */

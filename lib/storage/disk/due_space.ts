@@ -13,9 +13,10 @@
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { crc32, deflateRawSync, inflateRawSync } from "node:zlib";
-import { listOf, objectOf, readCount, type Reader, readId, readName, readRecord } from "../../protocol/field.ts";
+import { listOf, objectOf, readCount } from "../../protocol/field.ts";
+import { readDueEntry, readIds } from "../../protocol/wire/due_entries.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
-import { isLive, type MemberId, membersMax } from "../../ring/membership/member.ts";
+import { isLive, type MemberId } from "../../ring/membership/member.ts";
 import type { SavedDue } from "../../ring/repair/due_records.ts";
 import { type DueEntry, mergeDue } from "../../ring/repair/due_set.ts";
 import { isPermission } from "../../ring/repair/urgency.ts";
@@ -43,14 +44,6 @@ export const bodyHeadBytes = 4;
 const formatVersion = 1;
 const fileMode = 0o600;
 
-/** Reads the IDs of members. */
-export const readIds: Reader<readonly MemberId[]> = listOf(readId, membersMax);
-const readUnconfirmed = listOf(objectOf({ record: readRecord, holders: readIds }), Infinity);
-/** Reads the due records of one name. */
-export const readDueEntry: Reader<DueEntry> = objectOf({ name: readName }, {
-  confirmed: readRecord,
-  unconfirmed: readUnconfirmed,
-});
 const readFrame = objectOf({ version: readCount, entries: listOf(readDueEntry, Infinity), omittedAt: readIds });
 
 /** The end of the current log. */

@@ -8,6 +8,7 @@
 import { Buffer } from "node:buffer";
 import { crc32, deflateRawSync, inflateRawSync } from "node:zlib";
 import { listOf, objectOf, readCount } from "../../protocol/field.ts";
+import { readDueEntry, readIds } from "../../protocol/wire/due_entries.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type DueEntry, mergeDue } from "../../ring/repair/due_set.ts";
 import type { SavedPrivateDue } from "../../ring/repair/private_due.ts";
@@ -15,7 +16,6 @@ import { writeAllSync } from "../../runtime/write_all.ts";
 import type { DueLog } from "../store.ts";
 import { ifFound, syncDirectory } from "../system/data_directory.ts";
 import { attempt, ifSpace } from "../system/disk_error.ts";
-import { readDueEntry, readIds } from "./due_space.ts";
 
 /** The bytes before a frame: its checksum and its length. */
 const frameHeadBytes = 8;

@@ -7,10 +7,11 @@ import { envelope, inRing, last, returning, Server } from "../harness.ts";
 import { idOf, memberOf, type Name, nameOf, recordOf } from "../sample.ts";
 import { compare, empty, known, page, tell } from "./repair_harness.ts";
 
-/** `complete`, or the members that the server has not compared with, and how many files it lacks. */
+/** `complete`, or the members that the server has not compared with, and how many files it lacks, if it knows. */
 function stateOf(server: Server): string {
   const { isComplete, uncompared, lacking } = server.node.completenessAt(server.now);
-  return isComplete ? "complete" : `${uncompared.map(nameOf).join(" ")}: ${lacking}`;
+  const files = server.node.hasUnknownMembers ? "unknown" : lacking;
+  return isComplete ? "complete" : `${uncompared.map(nameOf).join(" ")}: ${files}`;
 }
 
 function pageWith(server: Server, from: Name, fields: Partial<Page>): void {
@@ -77,12 +78,12 @@ Deno.test("a dead member stays a doubt unless the source of a pull has compared 
   }
 });
 
-Deno.test("a known lack outlasts the death of the other server, a restart, and `forget`", () => {
+Deno.test("a lack outlasts the death of the other server, a restart without the log, and `forget`", () => {
   const server = leftWithPart();
   assertEquals(stateOf(server), "B: 2");
   const again = restart(server);
   again.step({ type: "forget", member: idOf("B") });
-  assertEquals([stateOf(again), stateOf(restart(again))], ["B: 2", "B: 2"]);
+  assertEquals([stateOf(again), stateOf(restart(again))], ["B: unknown", "B: unknown"]);
 });
 
 Deno.test("a lack ends when the other server returns, and its files arrive", () => {
@@ -94,59 +95,47 @@ Deno.test("a lack ends when the other server returns, and its files arrive", () 
   assertEquals([stateOf(server), last(server.effectsOf("save")).completeness], ["complete", undefined]);
 });
 
-Deno.test("a server that pulls from one with a lack has the same lack", () => {
+Deno.test("a source that only counts its missing files, as 1.4.0 does, makes their holder unknown", () => {
   const source = leftWithPart();
   source.learn("C", memberOf("C", { status: "joining" }));
   compare(source, "C");
   const { lacks = [] } = last(source.sent("PAGE"));
   const server = returning(memberOf("B", { status: "forgotten" }), memberOf("C"));
   pageWith(server, "C", { lacks });
-  assertEquals(stateOf(server), "B: 2");
+  assertEquals(stateOf(server), "B: unknown");
 });
 
 Deno.test("a server does not take over the lack of files that it has itself", () => {
-  for (const [lackedHere, state] of [[5, "B: 0"], [7, "B: 0"], [3, "B: 2"]] as const) {
+  for (const [lackedHere, state] of [[5, "B: 0"], [7, "B: 0"], [3, "B: unknown"]] as const) {
     const server = returning(dead("B"), memberOf("C"));
     pageWith(server, "C", { lacks: [{ id: idOf("B"), files: 5 }, { id: idOf("A"), files: lackedHere }] });
     assertEquals(stateOf(server), state);
   }
 });
 
-/** An empty server that lacks two files of B, which is dead. It has begun to pull from C. */
-function besideAnother(): Server {
-  const [members, completeness] = [[memberOf("A"), dead("B"), memberOf("C")], { lacks: [{ id: idOf("B"), files: 2 }] }];
-  const server = new Server({ stored: { incarnation: 1, members, highestStamp: stampZero, completeness } });
-  server.held.add("digest");
-  server.start();
-  server.step({ type: "digested", token: last(server.jobs("digest")).token, digests: "", fileCount: 0 });
-  return server;
-}
-
-Deno.test("the lack of a dead member's files ends as far as another member has sent them", () => {
-  for (const [names, state] of [[["a", "b"], "B: 0"], [["a"], "B: 1"], [[], "B: 2"]] as const) {
-    const server = besideAnother();
-    pageWith(server, "C", { fileCount: names.length, records: names.map((name) => known(server, name)) });
+Deno.test("a member stays unknown until another one has all its files", () => {
+  for (const [fields, state] of [[{}, "B: unknown"], [{ compared: [idOf("B")] }, "complete"]] as const) {
+    const members = [memberOf("A"), dead("B"), memberOf("C")];
+    const completeness = { lacks: [{ id: idOf("B"), files: 2 }] };
+    const server = new Server({ stored: { incarnation: 1, members, highestStamp: stampZero, completeness } }).start();
+    pageWith(server, "C", { records: [known(server, "a")], ...fields });
     assertEquals(stateOf(server), state);
   }
 });
 
-Deno.test("newer files of a member that has the same lack do not end it", () => {
-  const server = besideAnother();
-  const records = [known(server, "c"), known(server, "d")];
-  pageWith(server, "C", { fileCount: 2, records, lacks: [{ id: idOf("B"), files: 2 }], next: "d" });
-  assertEquals(server.node.completenessAt(server.now).onlyAt?.map(({ files }) => files), [2]);
-});
-
-Deno.test("the lack counts down during a pull, and stays if the source dies", () => {
-  const stored = { incarnation: 1, members: [memberOf("A"), memberOf("B")], highestStamp: stampZero };
-  const server = new Server({ stored });
-  server.held.add("digest");
-  server.start();
-  server.step({ type: "digested", token: last(server.jobs("digest")).token, digests: "", fileCount: 391 });
-  pageWith(server, "B", { fileCount: 600, records: [empty(server, "a"), empty(server, "b")], next: "b" });
-  assertEquals(stateOf(server), "B: 207");
-  kill(server, "B");
-  assertEquals(stateOf(restart(server)), "B: 207");
+Deno.test("a list that breaks off makes its source unknown, if that has more files or a newer one", () => {
+  for (
+    const [fileCount, names, state] of [[600, [], "B: unknown"], [391, ["a"], "B: unknown"], [391, [], "B: 0"]] as const
+  ) {
+    const stored = { incarnation: 1, members: [memberOf("A"), memberOf("B")], highestStamp: stampZero };
+    const server = new Server({ stored });
+    server.held.add("digest");
+    server.start();
+    server.step({ type: "digested", token: last(server.jobs("digest")).token, digests: "", fileCount: 391 });
+    pageWith(server, "B", { fileCount, records: names.map((name) => empty(server, name)), next: "b" });
+    kill(server, "B");
+    assertEquals(stateOf(restart(server)), state);
+  }
 });
 
 Deno.test("the files of a page that were not fetched are a lack, even if the source does not count its files", () => {

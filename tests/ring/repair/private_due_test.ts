@@ -1,6 +1,7 @@
 /** A server knows by name which private files it lacks. */
 import { assert, assertEquals } from "@std/assert";
 import { type FileRecord, pageRecordsMax } from "../../../lib/ring/file_record.ts";
+import type { Page } from "../../../lib/ring/message.ts";
 import { type DueEntry, mergeDue } from "../../../lib/ring/repair/due_set.ts";
 import { privateDueMax } from "../../../lib/ring/repair/private_due.ts";
 import { restartMsMax } from "../../../lib/ring/repair/round.ts";
@@ -184,12 +185,81 @@ Deno.test("the stored file counts again when the owner gives the due one up, unt
   assertEquals(server.node.privateDue.names, ["a"]);
 });
 
-Deno.test("past the bound, a server counts the files that it lacks", () => {
+/** The same server has refused a change with more new files than may be due. */
+function pastTheBound(): Server {
   const server = withRefusedEdit();
   const records = Array.from({ length: privateDueMax }, (_, n) => ({ ...edited("a"), name: `photo ${n}` }));
-  server.held.add("look");
   server.listCheck = { changed: [], records };
   const change = recordOf("_ring/change", "list", { stamp: stampAt(3, "C") });
   forward(server, write(server, change), { circle: circleOf("C", { sequence: 2 }), body: bodyOf("list") });
+  return server;
+}
+
+Deno.test("past the bound, the holder is unknown, and an edit takes the place of a new name", () => {
+  const server = pastTheBound();
   assertEquals([server.node.privateDue.size, server.node.knowsNamesAt(idOf("C"))], [privateDueMax, false]);
+  server.disk.full = false;
+  server.disk.add(recordOf("b", "old", { stamp: older }));
+  server.disk.full = true;
+  const edit = recordOf("b", "new b", { stamp: stampAt(4, "C") });
+  forward(server, write(server, edit), { circle: circleOf("C", { sequence: 3 }), body: bodyOf("new b") });
+  kill(server, "C");
+  assertEquals([server.node.privateDue.size, get(server, "a"), get(server, "b")], [privateDueMax, 503, 503]);
+});
+
+Deno.test("a missing file whose body is on the disk is stored, also if its outcome is open", () => {
+  const server = withRefusedEdit();
+  kill(server, "C");
+  server.disk.full = false;
+  server.disk.add(recordOf("staged", "new a"));
+  server.step({ type: "storeDue", name: "a" });
+  assertEquals([lackOf(server), get(server, "a")], ["0 named", 200]);
+});
+
+/** Answers the last COMPARE of a server. */
+function answer(server: Server, from: Name, fields: Partial<Page>): void {
+  const { sequence } = last(server.sent("COMPARE", from));
+  server.hear({ type: "PAGE", ...envelope(from), sequence, records: [], ...fields });
+}
+
+/** Server A with the older `a`, which has the list of B. That knows the names of two files of C, which is dead. */
+function besideFullServer(): Server {
+  const server = returning(memberOf("B"), memberOf("C", { status: "dead" }));
+  server.disk.add(recordOf("a", "old", { stamp: older }));
+  answer(server, "B", { lacks: [{ id: idOf("C"), files: 2 }], named: [idOf("C")] });
+  return server;
+}
+
+Deno.test("a list ends with the due records of its source, page by page", () => {
+  const server = besideFullServer();
+  assertEquals([last(server.sent("COMPARE")).due, lackOf(server)], [true, "1 unnamed"]);
+  answer(server, "B", { due: [{ name: "a", confirmed: edited("a") }], named: [idOf("C")], next: "a" });
+  const open = { name: "b", unconfirmed: [{ record: edited("b"), holders: [idOf("A"), idOf("C")] }] };
+  answer(server, "B", { due: [open], named: [idOf("C")] });
+  assertEquals([server.own?.status, server.node.known.isUnconfirmed("b")], ["alive", true]);
+  kill(server, "B");
+  for (const one of [server, restarted(server)]) {
+    assertEquals([lackOf(one), get(one, "a"), get(one, "b"), get(one, "c")], ["2 named", 503, 503, 404]);
+  }
+});
+
+Deno.test("the holder stays unknown if the source loses its names, or dies, between two pages of due records", () => {
+  const [lost, broken] = [besideFullServer(), besideFullServer()];
+  answer(lost, "B", { due: [{ name: "a", confirmed: edited("a") }], named: [] });
+  kill(broken, "B");
+  assertEquals([lackOf(lost), lackOf(broken)], ["1 unnamed", "1 unnamed"]);
+});
+
+Deno.test("a server sends all its due records to a member that asks for them", () => {
+  const server = pastTheBound();
+  server.learn("B", memberOf("B", { status: "joining" }));
+  const names = new Set<string>();
+  for (let after: string | undefined = "", sequence = 1; after !== undefined; sequence++) {
+    const member = memberOf("B", { status: "joining" });
+    server.hear({ type: "COMPARE", ...envelope("B"), sequence, member, digests: "", after, due: true });
+    const { due = [], next }: Page = last(server.sent("PAGE"));
+    for (const { name } of due) names.add(name);
+    after = next;
+  }
+  assertEquals(names.size, privateDueMax);
 });

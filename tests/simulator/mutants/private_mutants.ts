@@ -1,7 +1,8 @@
 /** Bugs in the due records of private files, and in the mark that they are all that a server lacks. */
 import type { Mutant } from "./mutant.ts";
 
-const names = "lib/ring/repair/lack_names.ts";
+const names = "lib/ring/repair/missing_names.ts";
+const awaited = "lib/ring/repair/awaited.ts";
 const pull = "lib/ring/repair/pull.ts";
 const refused = "lib/ring/repair/refused_writes.ts";
 
@@ -9,7 +10,7 @@ const bugs: readonly Mutant[] = [
   {
     name: "private due records do not come from a refused write",
     file: refused,
-    find: "const due = records?.filter(({ name }) => this.#countIn(name) > 0) ?? [];",
+    find: "const due = records?.filter(({ name }) => missingNames.isPrivate(name)) ?? [];",
     replace: "const due: never[] = [];",
   },
   {
@@ -44,27 +45,45 @@ const bugs: readonly Mutant[] = [
   },
   {
     name: "the names of a lack count as known after a part of a list",
-    file: pull,
-    find: "this.#parts.lackNames.noteContact(this.source);",
+    file: names,
+    find: 'if (!this.#parts.peers.of(id).isListed) this.#setUnknown(id, "seen");',
     replace: "",
   },
   {
     name: "the names of a lack are not known after a complete list",
     file: names,
-    find: "for (const named of [id, ...compared]) this.#setNamed(named, true);",
+    find: "for (const named of [id, ...compared]) this.#setUnknown(named, undefined);",
     replace: "",
   },
   {
     name: "the names of a lack end with each refused write",
     file: refused,
-    find: "else lackNames.noteContact(id);",
-    replace: "else lackNames.loseNames(id);",
+    find: "else if (peers.of(id).holdsDue) missingNames.noteNewer(id);",
+    replace: "else missingNames.loseNames(id);",
   },
   {
     name: "the names of a lack end with a restart",
     file: names,
-    find: "named: this.#idsOf(({ isNamed }) => isNamed)",
+    find: "named: this.#idsOf(({ holdsDue, unknown }) => holdsDue && unknown === undefined)",
     replace: "named: []",
+  },
+  {
+    name: "a list ends without the due records of its source",
+    file: pull,
+    find: "if (!this.#round.isFirst) this.#goneHolders = named;",
+    replace: "",
+  },
+  {
+    name: "a server that starts alone waits for nobody",
+    file: awaited,
+    find: "new Set([...earlier, ...live])",
+    replace: "earlier",
+  },
+  {
+    name: "a server goes on waiting after the list of an awaited member",
+    file: awaited,
+    find: "this.#lists.set(id, facts);",
+    replace: "",
   },
 ];
 

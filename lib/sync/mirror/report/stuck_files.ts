@@ -72,7 +72,7 @@ export class StuckFiles {
       else found.set(name, verdict.reason);
     }
     for (const reason of found.values()) notes.warn(reason);
-    for (const name of this.#findLacking()) {
+    for (const name of this.#findMissing()) {
       found.set(name, this.#explainLacking(name));
     }
     const needs = new Map<string, number>();
@@ -90,7 +90,7 @@ export class StuckFiles {
    * The mirrored files whose content no live server has, also those that are in the folder: it may have their last
    * copy. Tells the user when there are some.
    */
-  #findLacking(): readonly string[] {
+  #findMissing(): readonly string[] {
     const { ring, selection, notes } = this.#parts;
     const names = ring.lacking.keys().filter((name) => selection.findLeftOut(name) === undefined).toArray();
     if (names.length > this.#lackingCount) {
