@@ -15,7 +15,8 @@ import { nameForms } from "./file_request.ts";
 import { lastCharacter } from "./folder.ts";
 import { ResourceError } from "./problem.ts";
 
-const remedy = "Start that server; if it is gone for good, see `ring status`";
+const remedy = "Start that server. If it is gone for good, `ring restore --lost` its files from a backup, and " +
+  "`ring forget` it last";
 
 /** The reason to refuse a request that needs all names of a folder, or the absence of a name. */
 export const unknownNames: string =
@@ -26,8 +27,10 @@ const hashName = /(?<!(?:^|\/)locks\/)(?<=^|\/)[0-9a-f]{64}$/;
 
 /** The refusal of a request that needs this file, or all files of this folder. */
 export function refuseMissing(place: string): Refusal {
-  const what = place.endsWith("/") ? `Some files of ${quoteText(place)} are` : `${quoteText(place)} is`;
-  return { status: 503, error: `${what} missing, as a server is off. ${remedy}` };
+  const what = place.endsWith("/")
+    ? `the missing files of ${quoteText(place)}`
+    : `the missing file ${quoteText(place)}`;
+  return { status: 503, error: `Only a server which is off has ${what}. ${remedy}` };
 }
 
 /** Why a program gets no list of a folder, if this server has started alone. Only a client with a login gets names. */

@@ -69,7 +69,7 @@ testAsOwner("a lone server refuses exactly the requests that depend on the files
       [{ method: "PUT", target: "/Pictures/b.txt", body }, 200],
     ] as const
   ) assertEquals((await s3(call)).status, status, JSON.stringify(call));
-  assertMatch((await s3("/Pictures?list-type=2")).text, /lacks files that only a server which is off has/);
+  assertMatch((await s3("/Pictures?list-type=2")).text, /missing that only a server which is off has/);
 
   owner.save({ "site/index.html": "new", "site/logo.png": pictureOf("logo") });
   assertEquals((await owner.run("sync ~/site/")).exitCode, 0);
