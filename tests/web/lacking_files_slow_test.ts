@@ -136,16 +136,11 @@ testAsOwner("programs get 503 for exactly the replies that would confirm a lacki
   ) assertEquals((await s3Of(owner)(call)).status, status, JSON.stringify(call));
 }, options);
 
-testAtSmallServer("a due file is no stored copy, even if its body is on the disk", async (owner) => {
+testAtSmallServer("a missing file whose body is on the disk is stored, and then listed", async (owner) => {
   await fill(owner, { "other/twin.txt": "twin".padEnd(30_000) });
   await makeDue(owner, { "docs/a.txt": "twin" });
-  await assertStatuses(owner, [["PROPFIND /docs/", { headers: { Depth: "1" } }, 503], [
-    "HEAD /other/twin.txt",
-    {},
-    200,
-  ]]);
-  const port = Number(new URL(owner.ring.server().web ?? "").port);
-  assertEquals((await s3Client(port, { secretKey: owner.secret?.reveal() ?? "" })("/docs?list-type=2")).status, 503);
+  await eventually(async () => (await atPage(owner, "PROPFIND /docs/", { headers: { Depth: "1" } })).status === 207);
+  await assertStatuses(owner, [["HEAD /docs/a.txt", {}, 200]]);
 });
 
 testAsOwner("a 503 that lasts until a server returns does not ask for a retry within a second", async (owner) => {

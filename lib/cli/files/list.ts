@@ -25,7 +25,7 @@ const sizeColumns = 7;
 
 /** The end of a message about a server that {@linkcode mayLack} files. */
 export const partialText =
-  "this server lacks some files, which only a server that is off has. Start that server, or see `ring status`";
+  "some files are missing, which only a server that is off has. Start that server, or see `ring status`";
 
 /** `ring list`. */
 export const listCommand: Command<ListOptions> = {
