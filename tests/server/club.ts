@@ -1,4 +1,5 @@
 /** A club with a site and private photos, on servers whose messages a test can hold back. */
+import { isLive } from "../../lib/ring/membership/member.ts";
 import type { Input } from "../../lib/ring/step.ts";
 import { Fetcher } from "../../lib/server/peers/bodies/fetcher.ts";
 import { Driver } from "../../lib/server/driver/driver.ts";
@@ -8,7 +9,7 @@ import type { Owner } from "../cli/owner.ts";
 import { eventually } from "../support/eventually.ts";
 import { fill, visit } from "./access/site_ring.ts";
 import { replaceMethod } from "./double.ts";
-import { ip } from "./ring.ts";
+import { ip, untilAlive } from "./ring.ts";
 
 /** Lets a split be noticed within a second. */
 export const checkIntervalMs = 200;
@@ -67,4 +68,22 @@ export async function split(owner: Owner, meanwhile?: () => Promise<unknown>): P
 /** Waits until a server answers a path with this status. */
 export async function untilStatus(server: RunningServer, [path, status]: readonly [string, number]): Promise<void> {
   await eventually(async () => (await visit(server, path)).status === status, { what: `${status} for ${path}` });
+}
+
+/** Waits until the server that gets the commands has caught up, and knows that all others are gone. */
+export async function untilAlone(owner: Owner): Promise<void> {
+  await eventually(async () => {
+    const { id, members } = await owner.context().status();
+    return members.every((member) => member.id === id ? member.status === "alive" : !isLive(member));
+  });
+}
+
+/** Adds a server with space for 500 kB, calls `write` at the first one, and stops that. Commands go to the small one. */
+export async function leaveSmallAloneAfter(owner: Owner, write: () => Promise<unknown>): Promise<void> {
+  const small = await startSecond(owner, { previous: owner.ring.server().address, bytesMax: 500_000 });
+  await untilAlive(small.address, 2, owner.secret);
+  await write();
+  await owner.ring.server().stop();
+  owner.address = small.address;
+  await untilAlone(owner);
 }

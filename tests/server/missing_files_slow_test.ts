@@ -6,11 +6,10 @@ import { type Owner, testAsOwner, testWithoutSite } from "../cli/owner.ts";
 import { eventually } from "../support/eventually.ts";
 import { s3Client } from "../web/s3/s3_client.ts";
 import { atPage, fill, visit } from "./access/site_ring.ts";
-import { checkIntervalMs, openClub, startSecond } from "./club.ts";
+import { checkIntervalMs, leaveSmallAloneAfter, openClub, startSecond, untilAlone, withoutBodies } from "./club.ts";
 import { ip, untilAlive } from "./ring.ts";
 
 const options = { server: { checkIntervalMs } };
-const bytesMax = 500_000;
 const list = { headers: { depth: "1" } };
 
 function large(text: string): string {
@@ -21,16 +20,6 @@ function hashOf(text: string): string {
   return sha256Of(new TextEncoder().encode(text));
 }
 
-/** Adds a small server, calls `write` at the first one, and stops that. Commands then go to the small one. */
-async function leaveSmallAlone(owner: Owner, write: () => Promise<unknown>): Promise<void> {
-  const small = await startSecond(owner, { previous: owner.ring.server().address, bytesMax });
-  await untilAlive(small.address, 2, owner.secret);
-  await write();
-  await owner.ring.server().stop();
-  owner.address = small.address;
-  await untilAlive(small.address, 1, owner.secret);
-}
-
 /** Stops the second server before the first one, and starts it alone. Returns the address of the first one. */
 async function startAlone(owner: Owner): Promise<string> {
   const first = owner.ring.server();
@@ -38,7 +27,7 @@ async function startAlone(owner: Owner): Promise<string> {
   await owner.ring.server(1).stop();
   await first.stop();
   owner.address = (await startSecond(owner, {})).address;
-  await untilAlive(owner.address, 1, owner.secret);
+  await untilAlone(owner);
   return first.address;
 }
 
@@ -86,8 +75,10 @@ testWithoutSite("a server of a ring without a secret gives lists when it starts 
 testAsOwner("a server that joins a full one learns the missing names, and lists the other folders", async (owner) => {
   await openClub(owner);
   await fill(owner, { "Notes/plan.txt": "old" });
-  await leaveSmallAlone(owner, () => fill(owner, { "Notes/plan.txt": large("new") }));
+  await leaveSmallAloneAfter(owner, () => fill(owner, { "Notes/plan.txt": large("new") }));
   const { ring, secret } = owner;
+  // The body that has passed the small server may still be on its disk.
+  using _ = withoutBodies(/plan/);
   const usual = { ip, port: 0, checkIntervalMs, web: { ip, port: 0 }, ...(secret && { secret }) };
   const joined = await startServer({ ...usual, previous: ring.server(1).address });
   ring.servers.push(joined);
@@ -103,7 +94,7 @@ testAsOwner("a server that joins a full one learns the missing names, and lists 
 testAsOwner("while a pack is missing, its repository accepts only locks and the pack itself", async (owner) => {
   await openClub(owner);
   const pack = `repo/data/ab/${hashOf(large("pack"))}`;
-  await leaveSmallAlone(owner, () => fill(owner, { [pack]: large("pack") }));
+  await leaveSmallAloneAfter(owner, () => fill(owner, { [pack]: large("pack") }));
   const put = (folder: string, body: string) => statusOf(owner, `PUT /${folder}${hashOf(body)}`, { body });
   assertEquals([await put("repo/snapshots/", "s"), await put("repo/index/", "i"), await put("repo/data/cd/", "p")], [
     503,
