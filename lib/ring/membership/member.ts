@@ -13,9 +13,9 @@
  */
 import { type Address, localAddressOf, parseAddress } from "../address.ts";
 import { assert } from "../assert.ts";
-import type { FileRecord } from "../file_record.ts";
 import type { Command, Insert, MemberMessage, Refuse, Update } from "../message.ts";
 import type { Parts } from "../parts.ts";
+import { recordsIn } from "../repair/due_set.ts";
 import { type Stamp, stampMillis, stampZero } from "../stamp.ts";
 import type { Link } from "../step.ts";
 
@@ -546,7 +546,7 @@ function isCredible(message: MemberMessage, wall: number): boolean {
     case "UPDATE":
       return isPossible(message.stamp);
     case "PAGE":
-      return message.records.every(({ stamp }: FileRecord) => isPossible(stamp));
+      return [...message.records, ...message.due?.flatMap(recordsIn) ?? []].every(({ stamp }) => isPossible(stamp));
     case "FORWARD":
       return isCredibleCommand(message.errand, isPossible);
     case "REPORT":

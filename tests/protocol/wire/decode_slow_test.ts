@@ -160,6 +160,9 @@ Deno.test("decode refuses each message with a required field missing or null", (
     "undone",
     "within",
     "firstFilesAt",
+    "due",
+    "named",
+    "awaited",
   ];
   const ofAnswers = ["sha256", "stamp", "copies", "error", "dropped"];
   const ofVerify = ["checked", "damaged", "damagedCount", "lost", "lostCount"];

@@ -250,6 +250,13 @@ Deno.test("the holder stays unknown if the source loses its names, or dies, betw
   assertEquals([lackOf(lost), lackOf(broken)], ["1 unnamed", "1 unnamed"]);
 });
 
+Deno.test("a page is ignored if one of its due records has an impossible stamp", () => {
+  const server = besideFullServer();
+  const confirmed = { ...edited("a"), stamp: "f".repeat(12) + newer.slice(12) };
+  answer(server, "B", { due: [{ name: "a", confirmed }], named: [idOf("C")] });
+  assertEquals(server.node.privateDue.names, []);
+});
+
 Deno.test("a server sends all its due records to a member that asks for them", () => {
   const server = pastTheBound();
   server.learn("B", memberOf("B", { status: "joining" }));
