@@ -21,7 +21,8 @@ export const domainsMax = 128;
 
 /**
  * The kinds of problems, the worst first. A server that is `left` was stopped in order, or while the one that asks was
- * off, too: it may only be rebooting. `missing` files were only on a server that is forgotten.
+ * off, too: it may only be rebooting. Both kinds include the missing files of that server. The kind `missing` is for
+ * those of a forgotten server, until they are given up.
  */
 export const problemKinds = [
   "lost",
@@ -32,7 +33,6 @@ export const problemKinds = [
   "closed",
   "mount",
   "missing",
-  "partial",
   "unsaved",
   "full",
   "clock",

@@ -40,7 +40,6 @@ const ofServer: Readonly<Record<string, (server: Holding) => string>> = {
 /** The same for the problems of the whole ring. */
 const ofRing: Readonly<Record<string, string>> = {
   headers: "No mistake in _headers locks visitors out any more",
-  partial: "The lists of the ring are complete again",
   copies: "Enough servers are live again",
   certificate: "No certificate is missing or overdue any more",
   authority: "The servers name the same certificate authority again",
@@ -74,6 +73,7 @@ function mayLast({ kind, server }: SentProblem, { problems, servers }: Health): 
     case "clock":
       return gone.length > 0 && servers.length - gone.length < 2;
     case "apart":
+    case "copies":
     case "unwatched":
       return gone.length > 0;
     case "certificate":
@@ -83,7 +83,7 @@ function mayLast({ kind, server }: SentProblem, { problems, servers }: Health): 
       const { isSiteOpen } = servers.find(({ id }) => id === server) ?? {};
       return isSiteOpen === undefined ? gone.length > 0 : !isSiteOpen;
     }
-    case "partial":
+    case "unserved":
       return gone.length > 0 || problems.some((problem) => problem.kind === "missing");
     case "room":
       return problems.some((problem) => problem.kind === "full" && problem.server === server);

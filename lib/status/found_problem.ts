@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import type { ProblemKind } from "../protocol/health.ts";
 import type { FolderCount, ListedMember, Problem } from "../protocol/requests.ts";
+import type { MissingFiles } from "./missing_files.ts";
 import type { Words } from "./problem_words.ts";
 
 /** A problem before it has its key, its date and its ID. */
@@ -16,6 +17,8 @@ export interface Found extends Words, Pick<Problem, "size" | "incarnation" | "is
   readonly noticedAt?: number;
   readonly names?: readonly string[];
   readonly folders?: readonly FolderCount[];
+  /** The missing files of an absent server. */
+  readonly missing?: MissingFiles;
   /** Present if it can be dismissed. A problem with another mark is shown again. */
   readonly mark?: string | number;
   /** Another `about` that stored dismissals may have. */

@@ -5,6 +5,8 @@ import { countText } from "../runtime/counts.ts";
 import type { State } from "./state.ts";
 import { formatPast } from "./units.ts";
 
+type StuckFile = ListedMirror["stuck"][number];
+
 /** The computer of a mirror or a backup; or else its host name, and its key. */
 export function nameMirror({ machine, computer, key }: Pick<ListedMirror, "machine" | "computer" | "key">): string {
   return key === undefined ? computer ?? machine : `${machine} (key ${key})`;
@@ -18,11 +20,12 @@ export function describeMirror(mirror: ListedMirror): string {
   return `${describeProgress(mirror)}; ${countText(count, "ignored file")} only there, never sent: ${named}`;
 }
 
-function describeProgress({ state, waiting, stuckCount, seenAt, folderGoneAt }: ListedMirror): string {
+function describeProgress({ state, waiting, stuck, stuckCount, seenAt, folderGoneAt }: ListedMirror): string {
   if (folderGoneAt !== undefined) return `its folder is gone, noticed ${formatPast(folderGoneAt)}`;
+  const word = stuck.length > 0 && stuck.every(isAboutMissingFile) ? "missing" : "stuck";
   const counts = [
     ...(waiting === 0 ? [] : [`${countText(waiting, "file")} to transfer`]),
-    ...(stuckCount === 0 ? [] : [`${stuckCount.toLocaleString("en")} stuck`]),
+    ...(stuckCount === 0 ? [] : [`${stuckCount.toLocaleString("en")} ${word}`]),
   ];
   switch (state) {
     case "current":
@@ -33,6 +36,16 @@ function describeProgress({ state, waiting, stuckCount, seenAt, folderGoneAt }: 
     case "away":
       return [`last seen ${formatPast(seenAt)}`, ...counts].join(", ");
   }
+}
+
+/** Whether a mirror waits for a file because it is missing. Mirrors of all releases say so only in their reason. */
+export function isAboutMissingFile({ reason }: Pick<StuckFile, "reason">): boolean {
+  return /\bno live server has\b/i.test(reason);
+}
+
+/** Whether the folder of a mirror has the content of a missing file. */
+export function isHeldByMirror(file: StuckFile): boolean {
+  return isAboutMissingFile(file) && file.reason.includes(" is up to date in this folder");
 }
 
 /** A line for each stuck file. */

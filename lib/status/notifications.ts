@@ -34,7 +34,6 @@ export const settleMsDefault = 30_000;
 /** How many units a problem must last before it is sent, if that is not one. A reboot takes less than ten. */
 const lastingTimes: Readonly<Record<string, number>> = {
   left: 10,
-  partial: 10,
   copies: 10,
   apart: 10,
   certificate: 10,

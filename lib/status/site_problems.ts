@@ -31,13 +31,16 @@ export function findClosedPort(about: SeenServer, facts: HealthFacts): Found[] {
   }];
 }
 
-/** The problems of a server that knows of files of the site which it has not stored. */
-export function findDueProblems(about: SeenServer): Found[] {
+/**
+ * The problems of a server that knows of files of the site which it has not stored. With `isExplained`, the problem of
+ * an absent member has its missing files.
+ */
+export function findDueProblems(about: SeenServer, { isExplained }: { readonly isExplained: boolean }): Found[] {
   const { unserved, hasUnsavedRecords, since } = about.status?.condition ?? {};
   const name = nameOf(about.member);
   const found: Found[] = [];
   if (about.status?.id !== about.member.id || !about.isForVisitors) return found;
-  if (unserved !== undefined) {
+  if (unserved !== undefined && !isExplained) {
     const { count, names } = unserved;
     found.push({
       kind: "unserved",

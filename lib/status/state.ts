@@ -135,7 +135,7 @@ export function describeState(facts: RingFacts): PageState {
 }
 
 function describeProblem(problem: Problem, now: number): PageState {
-  return { ...stateOfProblem(problem, now), names: problem.names && namesOf(problem) };
+  return { ...stateOfProblem(problem, now), names: (problem.names ?? problem.folders) && namesOf(problem) };
 }
 
 const alarmSteps: Part[][] = [
@@ -241,7 +241,7 @@ function describeCalm(
   const size = bytes === undefined ? "" : `, ${sizeText(bytes)}`;
   const stored = files === 0 ? "No files" : files !== undefined && `${countText(files, "file")}${size}`;
   const dismissed = !!health?.dismissed && `You have dismissed ${countText(health.dismissed, "problem")}`;
-  // The events of the servers may be newer than the health, and a dismissed problem may be a lack of files.
+  // The events of the servers may be newer than the health, and a dismissed problem may be about missing files.
   if (health === undefined || members.some(({ state, equality }) => state !== "alive" || equality === "differs")) {
     return calm(`${count} of ${count} servers answer`, stored, dismissed);
   }

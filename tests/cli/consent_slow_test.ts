@@ -109,7 +109,7 @@ testAsOwner("a script neither stops nor forgets the server that has run alone", 
   await assertNeedsYes(owner, "leave");
   await a.stop();
   await using _ = await start(owner, "b");
-  await eventually(async () => (await owner.run("status")).output.includes("may lack files"));
+  await eventually(async () => (await owner.run("status")).output.includes("cannot know whether files are missing"));
   await assertNeedsYes(owner, `forget ${a.address}`);
 });
 

@@ -142,7 +142,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
       ["undo", "key", 0],
     ],
   },
-  { do: "onlyCopies", room: 4, events: ["photos", "leave", "first", "restart", "loseLog", "forget", "dismiss"] },
+  { do: "onlyCopies", room: 4, events: ["photos", "leave", "first", "restart", "loseLog", "remove", "forget"] },
   {
     do: "dueFiles",
     cause: "reserve",
@@ -158,7 +158,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
       ["transfer", "trip", "rented", "MOVE"],
       ["again", "tax", "page"],
       ["restart"],
-      ["dismiss"],
+      ["forget"],
       ["kill"],
     ],
   },

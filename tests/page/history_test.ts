@@ -170,8 +170,9 @@ Deno.test("describeChanges() groups servers that have changed at the same time",
   assertEquals(describeChanges(changes, names).map(({ text }) => text), [...[
     "2 servers stopped answering",
     "10.0.0.1 came back",
-    "10.0.0.1 caught up",
+    "10.0.0.1 is ready",
   ], "10.0.0.3:4043 joined"]);
+  assertEquals(describeChanges([change(0, "1", "alive")], names).map(({ text }) => text), ["10.0.0.1 caught up"]);
   const restarts = [change(0, "1", "joining"), change(5, "2", "joining"), change(9, "1", "joining")];
   assertEquals(describeChanges(restarts, names).map(({ text, more }) => `${text}: ${more}`), [
     "2 servers joined: 10.0.0.1, 10.0.0.2",

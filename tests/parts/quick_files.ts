@@ -259,6 +259,7 @@ await loadPart({
   "tests/status/folder_problems_test.ts": () => import("../status/folder_problems_test.ts"),
   "tests/status/health_test.ts": () => import("../status/health_test.ts"),
   "tests/status/members_test.ts": () => import("../status/members_test.ts"),
+  "tests/status/missing_files_test.ts": () => import("../status/missing_files_test.ts"),
   "tests/status/problem_words_test.ts": () => import("../status/problem_words_test.ts"),
   "tests/status/site_problems_test.ts": () => import("../status/site_problems_test.ts"),
   "tests/status/state_test.ts": () => import("../status/state_test.ts"),

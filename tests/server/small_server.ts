@@ -73,12 +73,9 @@ export async function makeDue(
   await stopHome(owner);
 }
 
-/** Forgets the stopped server at home, and dismisses the problem of its files. */
+/** Forgets the stopped server at home, which gives up its files. */
 export async function giveUpHome(owner: Owner): Promise<void> {
   assertEquals((await owner.run(`forget ${owner.ring.server(1).address} --yes`)).exitCode, 0);
-  const { health } = await owner.context().ask((client) => client.status({ withHealth: true }));
-  const { id } = health?.problems.find(({ kind }) => kind === "missing") ?? {};
-  assertEquals((await owner.run(`status --dismiss ${id}`)).exitCode, 0);
   await eventually(() =>
     owner.context().ask(async (client) => {
       const lost = new Set<string>();

@@ -51,6 +51,7 @@ const differences: readonly Difference[] = [
   { status: "left" },
   { readOnly: true },
   { readOnly: true, condition: { since: {}, siteReserveBytes: 1000 } },
+  { condition: { since: { full: 0 } } },
   { without: "a" },
   { completeness: { isComplete: false, uncompared: ["z"], lacking: 7 } },
   { dropped: { versions: 2, bytes: 10, lastAt: now } },

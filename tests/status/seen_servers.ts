@@ -6,8 +6,10 @@ import type { CompletenessReport } from "../../lib/ring/repair/completeness.ts";
 import { stampZero } from "../../lib/ring/stamp.ts";
 
 /** The differences of a server from one that is alive, and has all 600 files. */
-export interface Difference
-  extends Partial<Pick<StatusAnswer, "members" | "files" | "bytes" | "readOnly" | "condition" | "dropped">> {
+export interface Difference extends
+  Partial<
+    Pick<StatusAnswer, "members" | "files" | "bytes" | "readOnly" | "condition" | "dropped" | "isPartial" | "rotates">
+  > {
   readonly status?: ListedMember["status"];
   readonly completeness?: Partial<CompletenessReport>;
   readonly address?: string;

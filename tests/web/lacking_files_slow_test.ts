@@ -270,7 +270,7 @@ testAsOwner("lists mark a lacking file, and an album opens without it", async (o
   assertEquals(marked((await read("files.json")).files), [lacking]);
   assertEquals(marked((await read("files.json?words=jpg")).files), [lacking]);
   assertEquals(marked(JSON.parse(JSON.stringify((await owner.run("list --json")).json.files))), [lacking]);
-  assertMatch((await owner.run("list --long")).output, /c\.jpg\n.*lacking\.jpg {2}\(unavailable\)\n[^]*1 listed file/);
+  assertMatch((await owner.run("list --long")).output, /c\.jpg\n.*lacking\.jpg {2}\(missing\)\n[^]*1 listed file/);
   assertEquals((await atPage(owner, "GET /_ring/taken.json?folder=Pictures/trip/")).status, 200);
   await owner.run("delete Pictures/trip/c.jpg");
   assertEquals(await read("taken.json?folder=Pictures/trip/&cover"), { photos: 1, films: 0, isMore: false, taken: {} });

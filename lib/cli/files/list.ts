@@ -89,7 +89,7 @@ function listFiles(
       const isUnavailable = lost.has(record.sha256);
       if (isUnavailable) unavailable++;
       if (context.json) files.push({ ...recordJson(record), ...(isUnavailable && { isUnavailable }) });
-      else if (long) context.print(listLine(record) + (isUnavailable ? "  (unavailable)" : ""));
+      else if (long) context.print(listLine(record) + (isUnavailable ? "  (missing)" : ""));
       // Names contain no line breaks.
       else context.printExactly(record.name);
     }
@@ -98,7 +98,7 @@ function listFiles(
     }
     if (unavailable > 0) {
       context.warn(
-        `No live server has the content of ${countText(unavailable, "listed file")}. ` +
+        `${countText(unavailable, ["listed file is", "listed files are"])} missing: no live server has the content. ` +
           "Run `ring status` to see what to do",
       );
     }

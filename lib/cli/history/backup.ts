@@ -3,6 +3,7 @@ import { dirname } from "node:path";
 import { isInternalFile } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { countText, numberText, sizeText } from "../../runtime/counts.ts";
+import { incompleteBackupText } from "../../status/missing_files.ts";
 import { makeBackup } from "../../sync/backup/backup.ts";
 import { planBackup } from "../../sync/backup/backup_plan.ts";
 import { reportBackup } from "../../sync/backup/backup_report.ts";
@@ -117,13 +118,8 @@ async function backUp(
     throw error;
   });
   const { failures: { length: failed }, doneCount: got } = tally;
-  const lacking = lackOf(backup.next);
-  const lacks = lacking === 0 ? undefined : `its server lacked about ${countText(lacking, "file")}`;
   const held = backup.rotation?.held.at(-1);
-  await report(
-    failed === 0 ? lacks : `${numberText(failed)} of its files could not be saved: ${tally.failures[0]?.message}`,
-    held,
-  );
+  await report(findFailure(backup.next, tally), held);
   const { bytes, deleted, deletedBackups = [] } = backup;
   const lack = reportLack(context, backup);
   const keptCount = lack.kept?.length ?? 0;
@@ -143,6 +139,16 @@ async function backUp(
     exitCode: failed === 0 && held === undefined ? exitCode.done : exitCode.failed,
     json: { folder: backup.folder, files: tally.files, deleted, deletedBackups, same, ...lack, ...rotation, ...error },
   };
+}
+
+/** The reason why a backup is incomplete. It is complete if it has every missing file already. */
+function findFailure(next: NextFiles, { failures, files }: Tally): string | undefined {
+  if (failures.length === 0) return hasUnknownFiles(next) ? incompleteBackupText : undefined;
+  const [missing, { lacking = 0 } = {}] = [namesWithoutContent(next), next.ring.status.completeness];
+  const isExplained = files.every(({ name, error }) => error === undefined || missing.has(String(name)));
+  // Damaged files have no content either.
+  if (failures.length <= lacking && isExplained) return incompleteBackupText;
+  return `${numberText(failures.length)} of its files could not be saved: ${failures[0]?.message}`;
 }
 
 /** Says why backups stay that the flags would delete. Returns the properties for `--json`. */
@@ -178,35 +184,37 @@ function reportLack(
     .filter(({ status }) => compared === undefined || status !== "alive")
     .map(({ name, address }) => name ?? localAddressOf(address));
   if (uncompared.length > 0) {
-    const lacking = lackOf(next);
     const others = uncompared.join(", ");
-    const advice = "Run the backup again when `ring status` shows that all servers have caught up";
-    if (lacking > 0) {
-      context.warn(
-        `${server} lacks about ${countText(lacking, "file")} of ${others}; the backup may lack them, too. ${advice}`,
-      );
-    } else {
+    const advice = "Run the backup again when `ring status` says that all is well";
+    if (hasUnknownFiles(next)) {
+      context.warn(`An unknown number of files is missing, as ${others} is off; the backup may lack them. ${advice}`);
+    } else if (compared !== undefined || !completeness?.lacking) {
       context.remark(
         `${server} has not caught up with ${others} since it was away; the backup may lack files. ${advice}`,
       );
     }
   }
   if (kept.length > 0) {
+    // A plain restore would also revert newer edits. But `--lost` needs the names of the missing files.
+    const listed = namesWithoutContent(next);
+    const lost = kept.every((name) => listed.has(name)) ? "--lost " : "";
     context.warn(
-      `The backup keeps ${countText(kept.length, "file")} that ${server} lacks, or has only in an older ` +
-        `version${namesText(kept)}. If no other server has them: ring restore / --from ${shellWord(folder)}`,
+      `The backup keeps ${countText(kept.length, "file")} that ${server} is missing, or has only in an older ` +
+        `version${namesText(kept)}. If no other server has them: ring restore / ${lost}--from ${shellWord(folder)}`,
     );
   }
   return { ...(kept.length > 0 && { kept }), ...(uncompared.length > 0 && { uncompared }) };
 }
 
-/**
- * How many files the server of a backup is known to lack. One that is joining has passed on the list of another one.
- */
-function lackOf({ ring: { status: { members, compared, completeness } } }: NextFiles): number {
-  const { lacking = 0, uncompared = [] } = completeness ?? {};
+/** The listed files whose content no live server has. */
+function namesWithoutContent({ ring: { records, lost } }: NextFiles): ReadonlySet<string> {
+  return new Set(records.filter(({ sha256 }) => lost.has(sha256)).map(({ name }) => name));
+}
+
+/** Whether files are missing whose names the server of a backup does not know. */
+function hasUnknownFiles({ ring: { status: { members, completeness, isPartial, lacksSite } } }: NextFiles): boolean {
   // The files of a forgotten server are a problem of the ring, and no later backup would have them.
-  return compared === undefined && members.some(({ id }) => uncompared.includes(id)) ? lacking : 0;
+  return (isPartial ?? lacksSite ?? false) && members.some(({ id }) => completeness?.uncompared.includes(id));
 }
 
 /** Asks before a dated backup gets today's files. The shell may have completed the name of the folder around it. */

@@ -30,7 +30,7 @@ export async function restoreLost(
   const lost = await context.ask((client) => listLost(client, name));
   if (lost.length === 0) {
     context.warn(
-      "Nothing to restore: the server knows of no lost files at this path. Run `ring verify` to check all files",
+      "Nothing to restore: the server knows of no missing or lost files at this path. Run `ring verify` to check all files",
     );
   }
   const restored: string[] = [];
@@ -52,11 +52,11 @@ export async function restoreLost(
   }
   context.print(
     `${folder}: ${numberText(restored.length)} ${dryRun ? "to restore" : "restored"}, ` +
-      `${numberText(missing.length)} still lost`,
+      `${numberText(missing.length)} not in this backup`,
   );
   const json = { name, from: folder, dryRun, restored, lost: missing };
   if (missing.length === 0) return { json };
-  const message = "Some files are still lost: use another backup, upload them again, or delete them";
+  const message = "Some files are not restored: use another backup, upload them again, or delete them";
   context.warn(message);
   const error = failureJson({ kind: "failed", message, exitCode: exitCode.failed });
   return { exitCode: exitCode.failed, json: { ...json, error } };

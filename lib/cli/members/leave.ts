@@ -7,9 +7,10 @@ import type { StatusAnswer } from "../../protocol/requests.ts";
 import { isAsReachable, reachableAddresses } from "../../protocol/wire/entrances.ts";
 import { type Address, isHidden, isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
+import { countText } from "../../runtime/counts.ts";
 import { refuseWithoutPrompt } from "../../runtime/permissions.ts";
 import { askYesNo, mayAsk } from "../../runtime/question.ts";
-import { nameOf } from "../../status/problem_words.ts";
+import { deletionText, nameOf } from "../../status/problem_words.ts";
 import { assertConsent } from "../../sync/consent.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
@@ -77,17 +78,21 @@ function confirmCutOff(context: CommandContext, { status, yes }: { status: Statu
 }
 
 async function leave(context: CommandContext, { client, yes }: { client: RingClient; yes: boolean }): Promise<Outcome> {
-  const { id, members } = await client.status();
+  const { id, members, health } = await client.status({ withHealth: yes });
   const others = members.filter((member) => member.id !== id && member.status !== "forgotten");
   if (others.length > 0 && !others.some(isLive)) {
     context.warn(
-      `All other servers are off: ${others.map(nameOf).join(", ")}. The newest files may be only on this server. ` +
-        "To keep them available, start another server before this one leaves",
+      `All other servers are off: ${others.map(nameOf).join(", ")}. This server cannot know how many files ` +
+        `only it has. ${deletionText}. To keep them, start another server before this one leaves`,
     );
     assertConsent("Stop it anyway?", { yes, refusal: "Nothing was stopped, as no other server runs" });
   } else if (yes && others.length > 0 && !others.some(({ status }) => status === "alive")) {
+    const [count] = health?.servers.flatMap(({ filesBehind }) => filesBehind ?? []).sort((a, b) => a - b) ?? [];
+    const files = count === undefined
+      ? "This server cannot know how many files only it has"
+      : `About ${countText(count, ["file is", "files are"])} only on this server`;
     context.warn(
-      "The other servers are full, or still fetching files. Keep the data folder: it may have the only copies",
+      `The other servers are full, or still fetching files. ${files}. ${deletionText}. Keep its data folder`,
     );
   }
   await client.leave({ safely: !yes });

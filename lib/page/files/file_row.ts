@@ -50,7 +50,7 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
   const age = isTile ? "" : formatAge(modified);
   const count = entry.since === undefined ? countOf(entry) : `${entry.since} since`;
   const what = !isSearch || inFolder === "" ? count : `in ${inFolder}`;
-  const state = entry.isUnavailable && "unavailable";
+  const state = entry.isUnavailable && "missing";
   const place = [!thumbnail && what, access, state].filter(Boolean).join(" · ");
   // An older version of a file opens in a new tab, not in the panel.
   const target = at === undefined || isFolder(entry)

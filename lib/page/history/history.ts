@@ -269,9 +269,11 @@ export function describeChanges(changes: readonly MemberChange[], names: Readonl
   const groups: { at: number; what: string; servers: Set<string> }[] = [];
   for (const { at, id, address, status, full } of changes) {
     const isBack = gone.has(id);
-    if (isLive({ status })) gone.delete(id);
+    if (isLive({ status }) || status === "forgotten") gone.delete(id);
     else gone.add(id);
-    const what = full ? "full" : status === "joining" && isBack ? "back" : status;
+    // A server is also alive when the others stop before it has their files.
+    const isAlone = status === "alive" && gone.size > 0;
+    const what = full ? "full" : status === "joining" && isBack ? "back" : isAlone ? "alone" : status;
     const group = groups.findLast((group) => group.what === what && at - group.at < togetherMs);
     const name = names.get(id) ?? localAddressOf(address);
     // Adds a server only once, as it may change several times, for example during a restart.
@@ -300,6 +302,7 @@ const changeWords: Record<string, readonly [text: string, tone: Deed["tone"], mo
   joining: ["joined", "good", "and fetches every file"],
   back: ["came back", "good", "and fetches what was missed"],
   alive: ["caught up", "good", "with every file"],
+  alone: ["is ready", "plain", "without the servers that are off"],
   dead: ["stopped answering", "bad", "the others go on"],
   left: ["left the ring", "plain", "on request"],
   full: ["ran out of disk space", "bad", "and takes no new files"],

@@ -17,7 +17,7 @@ export interface Source {
 }
 
 /** Shown in place of a file that `isUnavailable`. */
-export const unavailableText = "Only a server that is off has this file.";
+export const unavailableText = "This file is missing: only a server that is off has it.";
 
 export type Photo = Source & Entry;
 

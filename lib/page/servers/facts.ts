@@ -81,7 +81,8 @@ function serversOf(ring: Ring, silentSince: number | undefined): ListedFacts[] {
     const answerMs = isGone ? undefined : ring.answerMs(id);
     const since = isSilent ? silentSince : isGone ? ring.goneSince(id) : undefined;
     const isSlow = answerMs !== undefined && answerMs > slowMs && answerMs > slowFactor * usualMs;
-    const state = isSilent ? "dead" : shownState(stateOf(member), isSlow);
+    const isFull = ring.health?.problems.some(({ kind, server }) => kind === "full" && server === id);
+    const state = isSilent ? "dead" : shownState(stateOf(isFull ? { ...member, full: true } : member), isSlow);
     // The page cannot ask the others if it was opened at another address. They may answer there.
     const hasPage = !isGone || (isSilent && ring.properHref !== "");
     const holding = ring.health?.servers.find((server) => server.id === id);

@@ -82,7 +82,8 @@ export class ServerPanel {
       isGone
         ? {
           title: `Forget ${name}?`,
-          text: "Do this only if it never comes back: the other servers stop waiting for it.",
+          text:
+            "Do this only if it never comes back: the other servers stop waiting for it. If files are missing, restore them first.",
           confirm: "Forget it",
         }
         : {

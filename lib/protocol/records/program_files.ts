@@ -10,12 +10,21 @@ export const repositoryParts: readonly string[] = ["config", "data/", "index/", 
 /** A key of a repository. restic writes it first, and every repository has one. */
 const keyPattern = /(?<=^|\/)keys\/[0-9a-f]{64}$/;
 
+/** A pack or an index of a repository. Over REST, packs may have no folder for the first two digits of their names. */
+const packPattern = /(?<=^|\/)(?:data(?:\/[0-9a-f]{2})?|index)\/[0-9a-f]{64}$/;
+
 /** The names of states by convention, also of their backups and of workspaces, but not of their locks. */
 const statePattern = /\.tfstate(?!\.tflock$)(?:[.:][^/]*)?$/i;
 
 /** The folder of the repository that has this key: empty, or with a slash at its end. `undefined` for other files. */
 export function repositoryOf(name: string): string | undefined {
   const found = keyPattern.exec(name);
+  return found === null ? undefined : name.slice(0, found.index);
+}
+
+/** The same for a pack, or for an index of packs. */
+export function repositoryOfPack(name: string): string | undefined {
+  const found = packPattern.exec(name);
   return found === null ? undefined : name.slice(0, found.index);
 }
 

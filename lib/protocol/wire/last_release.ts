@@ -83,8 +83,13 @@ export function statusForLastRelease(status: StatusAnswer): StatusAnswer {
   return { ...status, ...forAll, ...(status.completeness && forOwner), ...dropped, ...forScripts };
 }
 
-/** A kind of problem that the alert rules of its manual name. The metric is always 0. */
-export const problemKindsOfLastRelease = ["unknown"];
+/** The kinds of problems that the alert rules of its manual may name. Their metrics are always 0. */
+export const problemKindsOfLastRelease = ["unknown", "partial"];
+
+/** Whether a server of 1.4.0 gives up files when its problem of this kind is dismissed. */
+export function givesUpOnDismissal(server: Pick<StatusAnswer, "version">, kind: string): boolean {
+  return !hasGate(server) && (kind === "partial" || kind === "missing");
+}
 
 /** For the request of `ring access`. Without this field, 1.4.0 lists no previews. */
 export const accessForLastRelease = { withPreviews: true };

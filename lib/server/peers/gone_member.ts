@@ -1,7 +1,7 @@
 /** Finds the member that a FORGET names. */
 import type { ListedMember, MemberAnswer } from "../../protocol/requests.ts";
 import { localAddressOf } from "../../ring/address.ts";
-import { isLive } from "../../ring/membership/member.ts";
+import { isLive, type MemberId } from "../../ring/membership/member.ts";
 
 /** How many digits of an id a FORGET must have at least, so that it does not match another member by mistake. */
 const idDigitsMin = 4;
@@ -31,5 +31,10 @@ export function findGone(members: readonly ListedMember[], text: string): Member
 
 /** Whether a text is the address of a member, its name, or the beginning of its id. */
 export function isMeant({ id, address, name }: ListedMember, text: string): boolean {
-  return [address, localAddressOf(address), name].includes(text) || (text.length >= idDigitsMin && id.startsWith(text));
+  return [address, localAddressOf(address), name].includes(text) || isIdMeant(id, text);
+}
+
+/** Whether a text is the beginning of an id, and is long enough. */
+export function isIdMeant(id: MemberId, text: string): boolean {
+  return text.length >= idDigitsMin && id.startsWith(text);
 }

@@ -8,7 +8,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { ErrorAnswer, StatusAnswer } from "../../protocol/requests.ts";
 import { countText } from "../../runtime/counts.ts";
-import { nameOf } from "../../status/problem_words.ts";
+import { deletionText, nameOf } from "../../status/problem_words.ts";
 import type { Activity } from "../../status/traffic/activity.ts";
 import { askMember, type Dialler } from "./dialler.ts";
 import type { MemberList } from "./member_list.ts";
@@ -73,7 +73,7 @@ export class OnlyCopies {
       this.#wait = undefined;
       const reason = isFull ? "is full. Free disk space there, or add a server" : "makes no progress. See ring status";
       const error = `It has the only copy of about ${countText(files, "file")}, and ${server} ${reason}. To leave ` +
-        "anyway, run ring leave --yes, and keep the data folder";
+        `anyway, run ring leave --yes, and keep the data folder. The files are missing then. ${deletionText}`;
       return { type: "ERROR", status: 409, error };
     }
     // The server does not leave at the end of this pause: the user may have cancelled the command.

@@ -15,7 +15,7 @@ import { Revocations } from "../access/revocations.ts";
 import { ServerBackend } from "../backend/backend.ts";
 import { ChangeFeed } from "../backend/change_feed.ts";
 import { SiteChanges } from "../backend/changes/site_changes.ts";
-import { Dismissal } from "../backend/dismissal.ts";
+import { GivingUp } from "../backend/giving_up.ts";
 import { Folders } from "../backend/folders.ts";
 import { HistoryAnswers } from "../backend/history_answers.ts";
 import { KeptConnections } from "../backend/kept_connections.ts";
@@ -166,7 +166,7 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   const history = { address, driver, store, missedVersions, lost, folders, permissions, siteChanges };
   const computerJobs = computerKeeper ? [computerKeeper, computerKeeper.disclosures, computerKeeper.secretUses] : [];
   const onlyCopies = new OnlyCopies({ backend, members: driver.members, dialler, activity });
-  const dismissal = new Dismissal({ backend, driver, feed });
+  const givingUp = new GivingUp({ backend, driver, feed });
   return {
     backend,
     siteChanges,
@@ -179,6 +179,6 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
     historyAnswers: new HistoryAnswers(backend, history),
     findLoss: async () => await onlyCopies.findLoss() ?? await missedVersions.findLoss(),
     mountWatch: folders.watch,
-    backendJobs: [dismissal, largerServer, privacyKeeper, domains, links, mirrors, folders.watch, ...computerJobs],
+    backendJobs: [givingUp, largerServer, privacyKeeper, domains, links, mirrors, folders.watch, ...computerJobs],
   };
 }

@@ -216,6 +216,6 @@ testAsOwner("a due file is no copy, and no damaged file", async (owner) => {
   const verified = await outputOf(owner, "verify");
   assertMatch(verified, /no damage/);
   assertNotMatch(verified, /has lost|the same files\./);
-  assertMatch(await outputOf(owner, `forget ${owner.ring.server().address} --yes`), /About 2 files are only on/);
+  assertMatch(await outputOf(owner, `forget ${owner.ring.server().address} --yes`), /2 files are missing that only/);
   assertNotMatch(await outputOf(owner, "verify"), /has lost|All is well/);
 }, options);

@@ -30,10 +30,10 @@ Deno.test({
     await page.getByLabel("Download large.txt").waitFor({ state: "attached" });
 
     await large.stop("SIGKILL");
-    await watched.waitForText("tr[data-name='docs/large.txt'] .path", "unavailable");
+    await watched.waitForText("tr[data-name='docs/large.txt'] .path", "missing");
     await page.waitForSelector("#partial-hint", { state: "hidden" });
     await page.click("a[title='large.txt']");
-    await watched.waitForText(".preview", "Only a server that is off has this file");
+    await watched.waitForText(".preview", "This file is missing");
     await watched.assertAccessible();
 
     await using guest = await album.open(await openBrowser(), await album.linkOf("share?folder=trip/&kind=read"));
@@ -41,9 +41,9 @@ Deno.test({
     guest.page.on("request", (request) => void asked.push(request.url()));
     await guest.page.reload();
     await guest.page.waitForSelector(".tiles a[title='a.jpg'] img[src]");
-    await guest.waitForText("tr[data-name='trip/b.jpg'] .path", "unavailable");
+    await guest.waitForText("tr[data-name='trip/b.jpg'] .path", "missing");
     await guest.page.tap(".tiles a[title='b.jpg']");
-    await guest.waitForText("#viewer [role=status]", "Only a server that is off has this file");
+    await guest.waitForText("#viewer [role=status]", "This file is missing");
     assertEquals(asked.filter((url) => url.includes("b.jpg")), []);
   },
 });

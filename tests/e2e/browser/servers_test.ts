@@ -33,7 +33,7 @@ Deno.test({
     await watched.waitForText("#servers-picture .centre", "1 of 2");
     await page.setViewportSize({ width: 390, height: 844 });
     await page.evaluate(
-      `document.querySelector("#servers-list small").append(" · has only 1,178 of about 1,200 files")`,
+      `document.querySelector("#servers-list small").append(" · full, an unknown number of files is missing")`,
     );
     const cutOff = await page.locator("#servers-list small").first().evaluate((note) =>
       note.scrollWidth - note.clientWidth

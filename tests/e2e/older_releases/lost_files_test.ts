@@ -28,11 +28,11 @@ testReleasedData(
     await Deno.writeTextFile(machine.path("site/by-sync"), "by-sync");
     assertMatch((await ring("sync", "site", "--to", "site/", "--no-delete")).stdout, /1 put/);
     const tried = await ring("restore", "/", "--lost", "--from", "backup", "--dry-run");
-    assertEquals(tried.stdout, "would restore site/by-lost 7 B\nbackup: 1 to restore, 1 still lost\n");
+    assertEquals(tried.stdout, "would restore site/by-lost 7 B\nbackup: 1 to restore, 1 not in this backup\n");
     assertEquals(await read(now, names), [503, "by-name", "by-put", "by-sync", 503]);
 
     const restored = await ring("restore", "/", "--lost", "--from", "backup");
-    assertEquals(restored.stdout, "restored site/by-lost 7 B\nbackup: 1 restored, 1 still lost\n");
+    assertEquals(restored.stdout, "restored site/by-lost 7 B\nbackup: 1 restored, 1 not in this backup\n");
     assertStringIncludes(restored.stderr, '"site/unsaved": backup does not have its content');
     assertEquals(restored.code, 1);
     assertEquals(await read(now, ["by-lost", "edited"]), ["by-lost", "edited since the backup"]);

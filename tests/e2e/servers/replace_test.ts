@@ -95,7 +95,7 @@ testOnMachine("a smaller server replaces another one only with --yes, and says w
   const forgotten = await run(machine, ["new", "forget old --yes"]);
   assertMatch(forgotten.stderr, /About [67] files are only on old\. Keep its data folder/);
   assertEquals(forgotten.code, 0);
-  assertMatch((await run(machine, ["new", "list"])).stderr, /No live server has the content of [67] listed files/);
+  assertMatch((await run(machine, ["new", "list"])).stderr, /[67] listed files are missing/);
 });
 
 testOnMachine("ring leave waits for a server behind a slow line", async (machine) => {

@@ -220,7 +220,7 @@ export class Family implements Disposable {
   async changeUnawares(topic: Topic, change: keyof typeof localChanges): Promise<void> {
     const [model, folder, { laptop, home }] = [this.#model, this.#folders[topic], this.#options];
     const path = laptop + folder.slice(mirrored.length);
-    if (!isWithin(folder, mirrored) || model.isDismissed || !existsSync(`${path}a.txt`)) return;
+    if (!isWithin(folder, mirrored) || model.isForgotten || !existsSync(`${path}a.txt`)) return;
     const local = new Set(this.#filesOfLaptop().values());
     const unseen = model.filesAt(folder).map(([, { text }]) => text).filter((text) => !local.has(text));
     const edited = model.newText({ isLarge: false });
@@ -241,7 +241,7 @@ export class Family implements Disposable {
     const { home } = this.#options;
     if (home.isRunning) await this.#stop(home, { isKilled });
     else await home.start();
-    [this.#model.isAlone, this.#model.isDismissed] = [!home.isRunning, false];
+    [this.#model.isAlone, this.#model.isForgotten] = [!home.isRunning, false];
     await this.#letMeet();
   }
 
@@ -263,16 +263,11 @@ export class Family implements Disposable {
     await this.#letMeet();
   }
 
-  /** Dismisses the problem about the files of the server at home. */
-  async dismiss(): Promise<void> {
-    if (this.#model.outcomeFor([...this.#model.files]) !== "fails" || this.#model.isDismissed) return;
-    const actor = this.#ownerAt("rented");
-    const { text } = await hurry("the status ends", actor.ring("status", "--json"));
-    const problems: { kind: string; id: string }[] = JSON.parse(/^\{.*/m.exec(text)?.[0] ?? text).health.problems;
-    for (const { id } of problems.filter(({ kind }) => kind === "partial")) {
-      await hurry("the dismissal ends", actor.ring("status", "--dismiss", id));
-    }
-    this.#model.isDismissed = true;
+  /** Forgets the server at home, which gives up its files. It may still return. */
+  async forget(): Promise<void> {
+    if (this.#model.outcomeFor([...this.#model.files]) !== "fails" || this.#model.isForgotten) return;
+    await hurry("ring forget ends", this.#ownerAt("rented").ring("forget", this.#options.home.id));
+    this.#model.isForgotten = true;
     this.#deletion = undefined;
     await passTime(pausesMs.list);
   }
@@ -329,7 +324,7 @@ export class Family implements Disposable {
   /** Each file has to come back with its last content, or stay deleted while the command fails. */
   async #bringBack(names: readonly string[], words: readonly string[]): Promise<void> {
     const model = this.#model;
-    if (model.isDismissed) return;
+    if (model.isForgotten) return;
     const files = [...model.trash].filter(([name]) => names.includes(name));
     const before = this.#records;
     this.#allowFetches(files.map(([, file]) => file));

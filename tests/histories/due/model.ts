@@ -37,8 +37,8 @@ export class DueModel {
   readonly gone = new Map<string, Copy>();
   /** Whether the server at home is off. */
   isAlone = false;
-  /** Whether the owner has dismissed the problem since that server has stopped. */
-  isDismissed = false;
+  /** Whether the owner has forgotten that server since it has stopped. */
+  isForgotten = false;
   #edits = 0;
 
   /** A new content. It is longer than all earlier ones of its kind, so that each edit needs disk space. */
@@ -83,9 +83,9 @@ export class DueModel {
     return files.some(([, { copy }]) => copy === "due") ? "fails" : "either";
   }
 
-  /** Whether a dismissal has brought back an older state of a file or folder. No rule applies there. */
+  /** Whether `ring forget` has brought back an older state of a file or folder. No rule applies there. */
   isGivenUp(place: string): boolean {
     const copies = [...this.gone, ...this.files.entries().map(([name, { copy }]) => [name, copy] as const)];
-    return this.isDismissed && copies.some(([name, copy]) => copy !== "stored" && isWithin(name, place));
+    return this.isForgotten && copies.some(([name, copy]) => copy !== "stored" && isWithin(name, place));
   }
 }

@@ -21,8 +21,8 @@ export const dueFileBugs: readonly PlantedBug[] = [
     name: "a server that knows the names of its due files refuses all lists",
     rule: "unaffected",
     file: "lib/server/backend/own_state.ts",
-    find: "if (freshness.knowsNamesAt(completeness.onlyAt)) return false;",
-    replace: "",
+    find: "!freshness.knowsNamesAt(completeness.onlyAt.filter(({ id }) => !givenUp.includes(id)))",
+    replace: "completeness.onlyAt.some(({ id }) => !givenUp.includes(id))",
   },
   {
     name: "a due file closes the WebDAV lists of all folders above it",

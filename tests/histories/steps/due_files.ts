@@ -20,7 +20,7 @@ type Event =
   | readonly ["unawares", Topic, keyof typeof localChanges]
   | readonly ["mirror" | "save", Place]
   /** `stop` and `kill` start the server at home if it is off. `shortage` ends the shortage, or begins it again. */
-  | readonly ["undo" | "stop" | "kill" | "restart" | "dismiss" | "shortage"];
+  | readonly ["undo" | "stop" | "kill" | "restart" | "forget" | "shortage"];
 
 interface DueFiles {
   readonly cause: Cause;
@@ -102,8 +102,8 @@ function play(family: Family, event: Event): Promise<void> | void {
       return family.stopOrStartHome({ isKilled: event[0] === "kill" });
     case "restart":
       return family.restartRented();
-    case "dismiss":
-      return family.dismiss();
+    case "forget":
+      return family.forget();
     case "shortage":
       return family.beginOrEndShortage();
   }
@@ -148,7 +148,7 @@ function chooseEvent(dice: Dice, { topic, isAlone }: { readonly topic: Topic; re
     [1, ["save", seldom]],
     [isAlone ? 3 : 8, [dice.pick(["stop", "kill"] as const)]],
     [2, ["restart"]],
-    [isAlone ? 1 : 0, ["dismiss"]],
+    [isAlone ? 1 : 0, ["forget"]],
     [1, ["shortage"]],
   ];
   return dice.weighted(choices.map(([weight, event]) => ({ weight, event })).filter(({ weight }) => weight > 0)).event;

@@ -4,6 +4,8 @@
  *
  * The second server knows of a photo if both servers have run together since its upload. It knows its name, too, unless
  * it has lost its log of due records since.
+ *
+ * Only `ring forget` gives photos up. A dismissal changes no answer, and neither does a request that only forgets.
  */
 import { ifFound } from "../../../lib/storage/system/data_directory.ts";
 import type { Actor, Result } from "../actor.ts";
@@ -12,6 +14,7 @@ import { Shortage } from "../due/shortage.ts";
 import type { HttpAnswer } from "../http_connection.ts";
 import { visitors } from "../people.ts";
 import { resticFields, Ring, type Server } from "../servers.ts";
+import { askHealth } from "../status_model.ts";
 import type { StepKind } from "./step.ts";
 import { put } from "./visits.ts";
 
@@ -20,7 +23,7 @@ const photoBytes = 100_000;
 /** In milliseconds: until servers have compared their files, have found that the other is gone, and have tried again. */
 const pausesMs = { compare: 12_000, death: 8000, retry: 30_000 };
 
-/** How long it takes until a job has dropped the due records after a dismissal, in milliseconds. */
+/** How long it takes until a job has dropped the due records after `ring forget`, in milliseconds. */
 const jobMs = 2000;
 
 const events = {
@@ -34,6 +37,8 @@ const events = {
   loseLog: { weight: 2, run: (album) => album.restartSecond({ losesLog: true }) },
   leave: { weight: 2, run: (album) => album.leave() },
   forget: { weight: 1, run: (album) => album.forget() },
+  /** Forgets the first server as the web UI and release 1.4.0 do, and dismisses all problems. */
+  remove: { weight: 1, run: (album) => album.remove() },
   /** The first server gets photos while the second is off, and leaves. The second returns, and forgets it. */
   unseen: { weight: 1, run: (album) => album.loseUnseen() },
   dismiss: { weight: 1, run: (album) => album.dismiss() },
@@ -95,8 +100,8 @@ class Album implements Disposable {
   #isForgotten = false;
   /** Whether the second server has started since it has last met the first one. */
   #isUnsure = false;
-  /** Whether the owner has dismissed the problem since the first server has stopped. */
-  #isDismissed = false;
+  #isGivenUp = false;
+  #isSilenced = false;
 
   constructor({ actor, first, second, room }: { actor: Actor; first: Server; second: Server; room: number }) {
     [this.#actor, this.#first, this.#second, this.#room] = [actor, first, second, room];
@@ -131,7 +136,6 @@ class Album implements Disposable {
 
   async stopOrStartFirst(): Promise<void> {
     if (this.#isForgotten) return;
-    this.#isDismissed = false;
     if (this.#first.isRunning) await this.#first.stop({ isKilled: true });
     else await this.#first.start();
     this.#stall?.endFetches();
@@ -162,13 +166,23 @@ class Album implements Disposable {
   }
 
   async forget(): Promise<void> {
-    if (this.#first.isRunning || this.#isForgotten) return;
-    const { isOk, text, neededYes = false } = await this.#run(this.#second, ["forget", this.#first.address]);
     const lacking = this.#lackingCount;
-    this.#isForgotten = true;
-    const isCounted = /About \d+ file/.test(text);
-    if (isOk && isCounted === (lacking > 0) && neededYes === (lacking > 0 || this.#isUnsure)) return;
+    if (this.#first.isRunning || (this.#isForgotten && (this.#isGivenUp || lacking === 0))) return;
+    const { isOk, text, neededYes = false } = await this.#run(this.#second, ["forget", this.#first.id]);
+    [this.#isForgotten, this.#isGivenUp] = [true, true];
+    await passTime(jobMs);
+    const loss = this.#knowsNames ? `${lacking} file` : "cannot know how many";
+    const isTold = text.includes(loss) && text.includes("will delete their copies");
+    if (isOk && isTold === (lacking > 0) && neededYes === (lacking > 0 || this.#isUnsure)) return;
     this.findings.silentLeaves.push(`${lacking} photos have one copy, and ring forget says: ${text}`);
+  }
+
+  async remove(): Promise<void> {
+    if (this.#first.isRunning || this.#isForgotten) return;
+    await hurry("FORGET ends", this.#second.ask(this.#second.owner, (client) => client.forget(this.#first.id)));
+    this.#isForgotten = true;
+    await this.check();
+    await this.dismiss();
   }
 
   /** Neither command may go on in a script. */
@@ -189,13 +203,10 @@ class Album implements Disposable {
   }
 
   async dismiss(): Promise<void> {
-    if (this.#first.isRunning || this.#lackingCount === 0) return;
-    const { text } = await this.#run(this.#second, ["status", "--json"]);
-    const problems: { kind: string; id: string }[] = JSON.parse(/^\{.*/m.exec(text)?.[0] ?? text).health.problems;
-    for (const { id } of problems.filter(({ kind }) => kind === "partial" || kind === "missing")) {
-      await this.#run(this.#second, ["status", "--dismiss", id]);
+    for (const { id } of (await askHealth(this.#second))?.problems ?? []) {
+      if (id !== undefined) await this.#run(this.#second, ["status", "--dismiss", id]);
     }
-    this.#isDismissed = true;
+    this.#isSilenced = this.#isForgotten;
     await passTime(jobMs);
   }
 
@@ -203,7 +214,7 @@ class Album implements Disposable {
   async check(): Promise<void> {
     const [server, found] = [this.#second, this.findings.partialLists];
     const lacking = this.#first.isRunning ? 0 : this.#lackingCount;
-    const isRefused = lacking > 0 && !this.#isDismissed;
+    const isRefused = lacking > 0 && !this.#isGivenUp;
     const isGuarded = isRefused && !this.#knowsNames;
     const countIn = (text: string) => new Set(text.match(/\d+\.jpg/g)).size;
     for (const [way, { list, read }] of Object.entries(waysAt(server))) {
@@ -221,6 +232,7 @@ class Album implements Disposable {
     if (!isOk || text.includes("incomplete") !== isGuarded || countIn(text) !== count) {
       found.push(`ring list says: ${text}`);
     }
+    if (!this.#first.isRunning) await this.#checkStatus({ isMissing: isRefused });
     for (const [path, right] of [["index.html", 200], ["none.html", 404]] as const) {
       const { status } = await hurry("a visit ends", server.send(visitors.stranger, { ...visit, path }));
       if (status !== right) found.push(`a visitor gets ${status} for /${path}`);
@@ -229,6 +241,17 @@ class Album implements Disposable {
 
   [Symbol.dispose](): void {
     this.#stall?.[Symbol.dispose]();
+  }
+
+  /** The first server is one problem, which has the number of the missing photos if their names are known. */
+  async #checkStatus({ isMissing }: { readonly isMissing: boolean }): Promise<void> {
+    const { problems = [] } = await askHealth(this.#second) ?? {};
+    const titles = problems.filter(({ kind }) => kind !== "full" && kind !== "room").map(({ title }) => title);
+    const count = !this.#isForgotten || (isMissing && !this.#isSilenced) ? 1 : 0;
+    const number = this.#knowsNames ? `: ${this.#lackingCount} file` : "unknown number";
+    const isRight = (title: string) => isMissing ? title.includes(number) : !title.includes("missing");
+    if (titles.length === count && titles.every(isRight)) return;
+    this.findings.silentLeaves.push(`${this.#lackingCount} photos have one copy, and the status says: ${titles}`);
   }
 
   /** How many photos only the first server has. */

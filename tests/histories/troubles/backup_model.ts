@@ -5,7 +5,7 @@ const dayMs = 86_400_000;
 /** The runs of one backup. */
 export class BackupModel {
   hasFailed = false;
-  /** Whether the server of the last run lacked files. The run has failed if that server knew it. */
+  /** Whether the server of the last run lacked files. The run may have failed for that. */
   isPartial = false;
   /** The ends of the complete ones. */
   readonly #doneAt: number[] = [];
@@ -16,7 +16,7 @@ export class BackupModel {
   constructor(readonly isNightly: boolean) {}
 
   noteRun({ isOk, isPartial, wasDismissed }: Record<"isOk" | "isPartial" | "wasDismissed", boolean>): void {
-    [this.hasFailed, this.isPartial, this.#triedAt] = [!isOk, isOk && isPartial, Date.now()];
+    [this.hasFailed, this.isPartial, this.#triedAt] = [!isOk, isPartial, Date.now()];
     if (isOk) this.#doneAt.push(Date.now());
     else if (wasDismissed) this.#watchedAt = Date.now();
   }

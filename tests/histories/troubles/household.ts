@@ -37,10 +37,12 @@ export class Household implements Disposable {
   /** The server whose disk is full. */
   full: { readonly server: Server; readonly disk: Disposable } | undefined;
   /**
-   * Present if a forgotten server had files that no other has. The servers that have seen their records know that, and
-   * so do those that have caught up with them.
+   * Present if a forgotten server had files that no other has, and these are not given up. The servers that have seen
+   * their records know that, and so do those that have caught up with them.
    */
   missing: { readonly knownTo: Set<Server> } | undefined;
+  /** The IDs of the servers that were forgotten without `ring forget`. */
+  readonly removedIds: string[] = [];
   /**
    * The servers from which another one was fetching when they last ran. It knows how many files it lacked, not which,
    * and counts the ring's own notes, too.
@@ -178,12 +180,6 @@ export class Household implements Disposable {
         troubles.push({ text: `${name} lacks files`, kinds: ["behind"], server, isSure });
       }
     }
-    // A server that gets no records cannot catch up, so it cannot list its files for one that lacks them.
-    const isUnlisted = live.some(({ faults }) => faults.stall === "records") &&
-      lacks.values().some((names) => names.length > 0);
-    if (live.length < this.ring.servers.length && (nowhere.length > 0 || isUnlisted)) {
-      troubles.push({ text: "only a server that is off has some files", kinds: ["partial"], isSure: false });
-    }
     for (const server of this.rebuilt) {
       troubles.push({ text: texts.rebuilt(server), kinds: ["rebuilt"], server, isSure: server.isRunning });
     }
@@ -193,7 +189,10 @@ export class Household implements Disposable {
     }
     if (backup !== undefined) {
       if (this.isBackupLate || backup.hasFailed || backup.isPartial || !this.#hasNotes) {
-        troubles.push({ text: texts.backup, kinds: ["backup"], isSure: this.#hasNotes && !backup.isPartial });
+        // The problem of an absent server has the backups that have failed for its files.
+        const isAbsent = live.length < this.ring.servers.length || missing !== undefined;
+        const isSure = this.#hasNotes && !(backup.isPartial && (!backup.hasFailed || isAbsent));
+        troubles.push({ text: texts.backup, kinds: ["backup"], isSure });
       }
     }
     return troubles;

@@ -185,10 +185,14 @@ const release: TroubleKind = {
   },
 };
 
-/** Forgets the only server that is off. The files that no other server has are given up with it. */
-const forget: TroubleKind = {
+/**
+ * Forgets the only server that is off. With `givesUp`, the step runs `ring forget`, which gives up the files that no other
+ * server has. Otherwise it only sends the request, as the web UI does.
+ */
+const forget: TroubleKind<{ readonly givesUp?: boolean }> = {
   weight: 4,
-  plan(_, { home, home: { ring }, actor, status }) {
+  choose: (random) => ({ givesUp: random.chance(0.5) }),
+  plan({ givesUp }, { home, home: { ring }, actor, status }) {
     const [server, second] = ring.servers.filter(({ isRunning }) => !isRunning);
     if (server === undefined || second !== undefined) return undefined;
     return async () => {
@@ -197,8 +201,16 @@ const forget: TroubleKind = {
         `${server.name} is known to be off`,
         async () => !(await listLive(actor.server)).includes(server.id),
       );
-      const { isOk, text } = await hurry("forget ends", actor.ring("forget", server.id.slice(0, 8)));
-      if (!isOk) return { wrong: `ring forget fails: ${text}` };
+      const isGivenUp = givesUp && home.isCalm;
+      if (isGivenUp) {
+        const { isOk, text } = await hurry("forget ends", actor.ring("forget", server.id.slice(0, 8)));
+        if (!isOk) return { wrong: `ring forget fails: ${text}` };
+      } else {
+        actor.say(`# ${server.name} is forgotten in the web UI`);
+        const asking = actor.server.ask(actor.server.owner, (client) => client.forget(server.id));
+        if (await hurry("FORGET ends", asking) === undefined) return { wrong: "FORGET fails" };
+        home.removedIds.push(server.id);
+      }
       ring.servers.splice(ring.servers.indexOf(server), 1);
       home.rebuilt.delete(server);
       home.damaged.delete(server);
@@ -208,6 +220,7 @@ const forget: TroubleKind = {
       if (home.full?.server === server) makeSpace(home);
       const only = [...home.files.keys()].filter((name) => ring.live.every(({ store }) => !store.look(name)));
       for (const name of only) home.files.delete(name);
+      if (isGivenUp) return {};
       if (home.unfinishedSources.has(server)) home.missing ??= { knownTo: new Set() };
       if (only.length === 0) return {};
       for (const { faults } of ring.live) faults.loseHeldBodies();
@@ -217,6 +230,17 @@ const forget: TroubleKind = {
       return {};
     };
   },
+};
+
+/** Runs `ring forget` for the servers that are forgotten already. It fails for those without missing files. */
+const giveUp: TroubleKind = {
+  weight: 2,
+  plan: (_, { home, actor }) =>
+    home.missing === undefined || !home.isWhole ? undefined : async () => {
+      for (const id of home.removedIds.splice(0)) await hurry("forget ends", actor.ring("forget", id.slice(0, 8)));
+      home.missing = undefined;
+      return {};
+    },
 };
 
 /** Damages a large file on one running server or on all, and lets a read or a VERIFY find that. */
@@ -513,6 +537,7 @@ export const troubleKinds: ReadonlyMap<string, TroubleKind> = new Map(
     join,
     release,
     forget,
+    giveUp,
     damage,
     mend,
     breakDatabase,

@@ -78,7 +78,7 @@ testAsOwner("a server that lacks a film leaves the load balancer only while anot
   await untilStatus(second, ["/_ring/serving", 503]);
   assertEquals(await statuses(owner.ring.server(), "/_ring/serving"), [200]);
   assertEquals(await statuses(second, "/", "/film.mp4", "/_ring/ready"), [200, 200, 503]);
-  assertNotMatch((await owner.run("status")).output, /answers 503/);
+  assertNotMatch((await owner.run("status")).output, /Visitors get 503|answers 503/);
   owner.address = second.address;
   owner.save({ "site/about.html": "through the full server" });
   assertEquals((await owner.run("sync ~/site/")).exitCode, 0);
@@ -112,14 +112,14 @@ testAsOwner("the advice of the status works at the lone, full server, and brings
   assertEquals(deploy.exitCode, 0, deploy.output);
   await leaveAlone(owner);
   let second = await restart(owner);
-  await untilStatusSays(owner, /answers 503 for 2 files of the site[^]*without its large files/);
+  await untilStatusSays(owner, /: \d files are missing[^]*Visitors get 503[^]*without its large files/);
   // An undo would take back the deploy before, which has the older password.
   for (const line of ["undo", `restore www/ --at ${deployedAt}`]) {
     await assertRejects(() => owner.run(line), Error, "lacks a part of the last deploy");
   }
   owner.save({ "site/film.mp4": undefined, "site/hall.jpg": "small" });
   assertEquals((await owner.run("sync ~/site/")).exitCode, 0);
-  await untilStatusSays(owner, /answers 503/, { says: false });
+  await untilStatusSays(owner, /Visitors get 503|answers 503/, { says: false });
   second = await restart(owner);
   const get = (target: string) => visit(second, { target, headers: { Authorization: `Basic ${btoa("grace:new")}` } });
   const answers = await Promise.all(["/film.mp4", "/hall.jpg", "/about"].map(get));
@@ -132,7 +132,7 @@ testAsOwner("a due file is no problem for visitors once its folder is private", 
   await owner.run("public gallery/");
   await fill(owner, { "gallery/film.mp4": film });
   await leaveAlone(owner);
-  await untilStatusSays(owner, /answers 503 for 1 file/);
+  await untilStatusSays(owner, /: 1 file is missing[^]*Visitors get 503/);
   await owner.run("private gallery/");
   await untilStatusSays(owner, /answers 503/, { says: false });
 }, options);

@@ -55,14 +55,13 @@ testAsOwner(
 );
 
 testAsOwner(
-  "the status names the folders of the missing files, and a dismissal opens the old content",
+  "the status names the folders of the missing files, and ring forget opens the old content",
   async (owner) => {
     await withLackingFiles(owner);
     const { output } = await owner.run("status");
-    assertMatch(output, /The ring lacks 2 files of[^]*Mirrors send them again only after you dismiss/);
+    assertMatch(output, /: 2 files are missing[^]*will delete their copies/);
     for (const folder of ["Notes/", "Films/2026/"]) assert(output.includes(`1 file in ${folder}`), output);
-    const [, id] = /The ring lacks 2[^]*?--dismiss (\w+)/.exec(output) ?? [];
-    await owner.run(`status --dismiss ${id}`);
+    await owner.run(`${/forget \w{8}$/m.exec(output)} --yes`);
     await eventually(async () => (await atPage(owner, "GET /Notes/plan.txt")).text === "old");
     await restart(owner);
     assertEquals(await statusesOf(owner, "Notes/plan.txt", "Films/2026/a.mp4"), [200, 404]);
@@ -75,7 +74,7 @@ testAsOwner("the problem ends when the missing files are replaced or deleted", a
   await fill(owner, { "Notes/plan.txt": "third" });
   await owner.run("delete Films/2026/a.mp4");
   await eventually(async () => (await owner.context().status()).completeness?.lacking === 0);
-  assertNotMatch((await owner.run("status")).output, /(?<!may )lacks?\b/);
+  assertNotMatch((await owner.run("status")).output, /\d files? \w+ missing|unknown number/);
 }, options);
 
 testAsOwner("the name of a purged file leaves the log", async (owner) => {

@@ -78,7 +78,7 @@ testAsOwner("a lone server refuses exactly the requests that depend on the files
   assertEquals((await owner.run("list Pictures/")).json.isPartial, true);
   await owner.run("delete Pictures/1.jpg");
   assertEquals((await owner.run("restore Pictures/1.jpg --from ~/backup")).exitCode, 0);
-  assertMatch((await owner.run("status")).output, /lack about 1 file[^]*will delete their copies/);
+  assertMatch((await owner.run("status")).output, /unknown number of files is missing[^]*will delete their copies/);
 }, options);
 
 testAsOwner(
@@ -109,7 +109,7 @@ testAsOwner(
       return members.some((member) => member.id === id && member.status === "alive");
     });
     assertEquals((await atPage(owner, "PROPFIND /Pictures/", { headers: { depth: "1" } })).status, 207);
-    assertNotMatch((await owner.run("status")).output, /lack about/);
+    assertNotMatch((await owner.run("status")).output, /: .* missing \(since/);
   },
   options,
 );

@@ -116,9 +116,9 @@ testWithServers(
     assertEquals([exitCode, listBackups(owner.path("b")).length], [0, 1]);
     assertMatch(
       output,
-      /lacks about 1 file of .*\nThe backup keeps 1 file .*: "large".*\n.*1 deleted, 1 unchanged, 1 kept/,
+      /^The backup keeps 1 file .*: "large".*\n.*1 deleted, 1 unchanged, 1 kept/m,
     );
-    assertMatch((await owner.run("status")).output, /^backup .*failed .*: its server lacked about 1 file$/m);
+    assertMatch((await owner.run("status")).output, /^backup .*: last complete [^;]*$/m);
     await servers.stop("full");
     await servers.start("full");
     await owner.run(`forget ${address} --yes`);

@@ -1,19 +1,19 @@
-/** Ends the private due records (`lib/ring/repair/private_due.ts`) when the owner has dismissed their lack. */
+/** Ends the private due records (`lib/ring/repair/private_due.ts`) when `ring forget` has given their files up. */
 import type { Files } from "../../files/backend.ts";
 import { isDismissedAt } from "../../files/internal_files.ts";
-import { isLackAccepted } from "../../status/missing_files.ts";
+import { areAllGivenUp } from "../../status/given_up.ts";
 import type { Driver } from "../driver/driver.ts";
 import type { Job } from "../jobs.ts";
 import type { ChangeFeed } from "./change_feed.ts";
 
-type DismissalOptions = { backend: Pick<Files, "look">; driver: Driver; feed: Pick<ChangeFeed, "checkDue"> };
+type GivingUpOptions = { backend: Pick<Files, "look">; driver: Driver; feed: Pick<ChangeFeed, "checkDue"> };
 
-/** The job that watches for a dismissal. */
-export class Dismissal implements Job {
+/** The job that watches for that decision. */
+export class GivingUp implements Job {
   readonly purpose = "give up the files of a server that is gone";
-  readonly #options: DismissalOptions;
+  readonly #options: GivingUpOptions;
 
-  constructor(options: DismissalOptions) {
+  constructor(options: GivingUpOptions) {
     this.#options = options;
   }
 
@@ -22,7 +22,7 @@ export class Dismissal implements Job {
     const onlyAt = known.goneHolders;
     if (onlyAt.length === 0) return false;
     const isDismissed = (id: string) => isDismissedAt(this.#options.backend, id);
-    return isLackAccepted({ ...freshness.completeness, onlyAt }, { members: members.all, isDismissed });
+    return areAllGivenUp({ ...freshness.completeness, onlyAt }, { members: members.all, isDismissed });
   }
 
   run(): void {
