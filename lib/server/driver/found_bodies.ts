@@ -11,8 +11,8 @@ import type { Store } from "../../storage/store.ts";
 import type { Job } from "../jobs.ts";
 import type { Driver } from "./driver.ts";
 
-/** The pause after a search is so many times as long as the search. */
-const pauseFactor = 20;
+/** The pause after a search is so many times as long as the search, up to so many milliseconds. */
+const pause = { factor: 20, msMax: 10_000 };
 
 interface FoundBodiesOptions {
   readonly node: Node;
@@ -48,7 +48,7 @@ export class FoundBodies implements Job {
     // Without a site folder, visitors would get half of a deploy. Its bodies stay until the owner gives up the rest.
     const hasSite = this.#options.hasSite();
     await this.store((record) => hasSite || commandKindOf(originOf(record)).type !== "deploy");
-    this.pauseMs = pauseFactor * (performance.now() - begunAt);
+    this.pauseMs = Math.min(pause.factor * (performance.now() - begunAt), pause.msMax);
   }
 
   /** Passes the missing files whose bodies are here to the core, as far as they are meant. */
