@@ -114,3 +114,21 @@ testAsOwner("while a pack is missing, its repository accepts only locks and the 
   await untilAlive(owner.address = (await startSecond(owner, {})).address, 1, owner.secret);
   assertEquals([await put("repo/data/ab/", large("pack")) < 300, await put("repo/snapshots/", "s")], [true, 201]);
 }, options);
+
+testWithoutSite(
+  "without a site folder, the bodies of half a deploy are stored when the rest is given up",
+  async (owner) => {
+    owner.save({ "1/index.html": "old", "1/twin.txt": "new" });
+    await owner.run("sync ~/1/");
+    const first = owner.ring.server().address;
+    await leaveSmallAloneAfter(owner, async () => {
+      owner.save({ "1/index.html": "new", "1/film.mp4": large("film") });
+      await owner.run("sync ~/1/");
+    });
+    const home = async () => (await visit(owner.ring.server(1), "/")).text;
+    assertEquals(await home(), "old");
+    await owner.run(`forget ${first} --yes`);
+    await eventually(async () => await home() === "new");
+  },
+  options,
+);

@@ -25,7 +25,9 @@ export class GivingUp implements Job {
     return areAllGivenUp({ ...freshness.completeness, onlyAt }, { members: members.all, isDismissed });
   }
 
-  run(): void {
+  async run(): Promise<void> {
+    await this.#options.driver.foundBodies.store();
+    if (!this.isDue()) return;
     this.#options.driver.handle({ type: "giveUpDue" });
     // Mirrors then send their copies of these files.
     this.#options.feed.checkDue();

@@ -4,8 +4,7 @@ import { PrivateDueLog } from "../../../lib/storage/disk/private_due_log.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { atPage, fill, visit } from "../access/site_ring.ts";
-import { checkIntervalMs, openClub, startSecond } from "../club.ts";
-import { untilAlive } from "../ring.ts";
+import { checkIntervalMs, leaveSmallAloneAfter, openClub, startSecond, untilAlone } from "../club.ts";
 
 const options = { server: { checkIntervalMs } };
 const bytesMax = 500_000;
@@ -14,20 +13,13 @@ function large(text: string): string {
   return text.padEnd(600_000);
 }
 
-/** Adds a small server, calls `write` at the first one, and stops that. Commands then go to the small one. */
-async function leaveAloneAfter(owner: Owner, write: () => Promise<unknown>): Promise<void> {
-  const small = await startSecond(owner, { previous: owner.ring.server().address, bytesMax });
-  await untilAlive(small.address, 2, owner.secret);
-  await write();
-  await owner.ring.server().stop();
-  owner.address = small.address;
-  await untilAlive(small.address, 1, owner.secret);
-}
-
 async function withLackingFiles(owner: Owner): Promise<void> {
   await openClub(owner);
   await fill(owner, { "Notes/plan.txt": "old" });
-  await leaveAloneAfter(owner, () => fill(owner, { "Notes/plan.txt": large("new"), "Films/2026/a.mp4": large("a") }));
+  await leaveSmallAloneAfter(
+    owner,
+    () => fill(owner, { "Notes/plan.txt": large("new"), "Films/2026/a.mp4": large("a") }),
+  );
 }
 
 async function statusesOf(owner: Owner, ...names: string[]): Promise<readonly number[]> {
@@ -38,7 +30,7 @@ async function restart(owner: Owner, meanwhile?: () => Promise<unknown>): Promis
   await owner.ring.server(1).stop();
   await meanwhile?.();
   owner.address = (await startSecond(owner, { bytesMax })).address;
-  await untilAlive(owner.address, 1, owner.secret);
+  await untilAlone(owner);
 }
 
 testAsOwner(
@@ -93,7 +85,7 @@ testWithoutSite("without a site folder, visitors of a lone server get the stored
   owner.save({ "1/index.html": "old", "1/app.js": "script", "1/closed.txt": "open", "1/opened.txt": "secret" });
   await owner.run("sync ~/1/");
   await owner.set("private opened.txt");
-  await leaveAloneAfter(owner, async () => {
+  await leaveSmallAloneAfter(owner, async () => {
     owner.save({ "2/index.html": "new", "2/film.mp4": large("film"), "2/_redirects": "/a /b 301\n" });
     owner.save({ "2/closed.txt": large("closed"), "2/opened.txt": large("opened") });
     await owner.run("sync ~/2/ --yes");
@@ -112,7 +104,7 @@ testWithoutSite("without a site folder, visitors of a lone server get the stored
 }, options);
 
 testWithoutSite("the replacement of a private file stays private at a lone server that lacks it", async (owner) => {
-  await leaveAloneAfter(owner, async () => {
+  await leaveSmallAloneAfter(owner, async () => {
     owner.save({ "secret.db": large("secret") });
     await owner.run("put ~/secret.db");
     await owner.set("private secret.db");
