@@ -107,7 +107,10 @@ export const rules = {
   /** A due file is no stored copy: no list or HEAD of a program confirms it, and no upload is skipped for it. */
   dueCopies: dueFindingsOf("dueCopies"),
 
-  /** A mirror does not undo the edit of a due file, and does not say that it is equal while it lacks one. */
+  /**
+   * A mirror does not undo the edit of a due file, and does not say that it is equal while it lacks one. It uploads a
+   * missing file that it has, and that is no edit.
+   */
   dueMirrors: dueFindingsOf("dueMirrors"),
 
   /** Neither an undo nor the trash restores an older content in the place of a due file. */

@@ -59,6 +59,8 @@ export class Family implements Disposable {
   #shortage: Shortage | undefined;
   /** The last command, if it has deleted a folder. */
   #deletion: { readonly command: string; readonly names: readonly string[] } | undefined;
+  /** The newest records when the server at home was stopped. */
+  #recordsAtStop: ReadonlyMap<string, FileRecord | undefined> = new Map();
   /** Makes new names, and tells programs apart. */
   #count = 0;
 
@@ -203,6 +205,7 @@ export class Family implements Disposable {
     }
     const text = await this.#runMirror(at);
     this.#checkWrites(before, "dueMirrors");
+    if (model.isAlone) this.#checkMissingOfLaptop();
     const isEqual = /equal with the ring$/m.test(text);
     for (const name of this.#differencesOfLaptop()) {
       const file = model.files.get(name);
@@ -237,8 +240,34 @@ export class Family implements Disposable {
     }
   }
 
+  /**
+   * Lets the laptop get a due file, and changes it again at home while the rented server is off. The servers then take
+   * turns, so the laptop uploads an outdated version. The later change has to stand. This is the last event.
+   */
+  async outdateLaptop(topic: Topic, change: "edit" | "delete"): Promise<void> {
+    const [model, { home, rented }, name] = [this.#model, this.#options, `${this.#folders[topic]}a.txt`];
+    if (!isWithin(name, mirrored) || model.isAlone) return;
+    await this.write(topic, { at: "home", isNew: false });
+    await this.mirror("home");
+    await this.#stop(rented, { isKilled: false });
+    const [actor, text] = [this.#ownerAt("home"), model.newText({ isLarge: false })];
+    const { isOk } = await hurry(
+      "a change ends",
+      change === "edit" ? uploads.dav(actor, { name, text }) : actor.ring("delete", name, "--yes"),
+    );
+    if (isOk && change === "edit") model.write(name, { text, copy: "due" });
+    else if (isOk) model.remove(name, "due");
+    await this.#stop(home, { isKilled: false });
+    await rented.start();
+    model.isAlone = true;
+    await this.#letMeet();
+    await this.#runMirror("rented");
+    await this.#endFaults();
+  }
+
   async stopOrStartHome({ isKilled }: { readonly isKilled: boolean }): Promise<void> {
     const { home } = this.#options;
+    this.#recordsAtStop = this.#records;
     if (home.isRunning) await this.#stop(home, { isKilled });
     else await home.start();
     [this.#model.isAlone, this.#model.isForgotten] = [!home.isRunning, false];
@@ -314,6 +343,20 @@ export class Family implements Disposable {
     const { text } = await hurry("the mirror ends", actor.finish(words, running));
     await passTime(pausesMs.write);
     return text;
+  }
+
+  /** The rented server has to store each missing file of the laptop that fits, with the record that it had at home. */
+  #checkMissingOfLaptop(): void {
+    const [model, local] = [this.#model, this.#filesOfLaptop()];
+    const held = model.filesAt(mirrored).filter(([name, { text, copy }]) => copy === "due" && local.get(name) === text);
+    for (const [name, { text }] of held) {
+      model.noteMayHave(text);
+      if (this.#has("disk")) continue;
+      const stored = this.#options.rented.store.look(name);
+      if (!this.#isNewest(name, stored)) this.found.push(["dueMirrors", `the laptop has ${name}, which stays missing`]);
+      else if (stored?.stamp === this.#recordsAtStop.get(name)?.stamp) model.write(name, { text, copy: "stored" });
+      else this.found.push(["dueMirrors", `the laptop has uploaded the missing ${name} as an edit`]);
+    }
   }
 
   async #endFaults(): Promise<void> {

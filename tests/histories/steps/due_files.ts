@@ -2,7 +2,7 @@
  * A step in which a rented server lacks private files: it is in its reserve, its disk is full, or its catch-up is
  * broken. People, programs and a mirror use it, with and without the complete server at home (`../due/`).
  *
- * The servers always meet after a change at home, so the rented one knows the names of the files that it lacks.
+ * Until the last event, the servers meet after each change at home, so the rented one knows the names of the files that it lacks.
  */
 import type { deletions, localChanges, transfers, uploads } from "../due/doors.ts";
 import { Family, type Place, type Topic } from "../due/family.ts";
@@ -18,6 +18,7 @@ type Event =
   | readonly ["delete", Topic, Place, keyof typeof deletions]
   | readonly ["undelete" | "read", Topic]
   | readonly ["unawares", Topic, keyof typeof localChanges]
+  | readonly ["outdate", Topic, "edit" | "delete"]
   | readonly ["mirror" | "save", Place]
   /** `stop` and `kill` start the server at home if it is off. `shortage` ends the shortage, or begins it again. */
   | readonly ["undo" | "stop" | "kill" | "restart" | "forget" | "shortage"];
@@ -97,6 +98,8 @@ function play(family: Family, event: Event): Promise<void> | void {
       return family.mirror(event[1], { saves: event[0] === "save" });
     case "unawares":
       return family.changeUnawares(event[1], event[2]);
+    case "outdate":
+      return family.outdateLaptop(event[1], event[2]);
     case "stop":
     case "kill":
       return family.stopOrStartHome({ isKilled: event[0] === "kill" });
@@ -126,8 +129,15 @@ function chooseEvents(dice: Dice): readonly Event[] {
     if ((event[0] === "edit" || event[0] === "add") && event[2] === "home") changed.push(topic);
     events.push(event);
   }
-  if (dice.chance(0.6)) return events;
+  if (dice.chance(0.3)) return events;
   const topic = dice.pick(["notes", "tax"] as const);
+  if (dice.chance(0.5)) {
+    // The laptop gets a file that the rented server lacks.
+    const ending: readonly Event[] = dice.chance(0.5)
+      ? [["edit", topic, "home"], ["mirror", "home"], ["kill"], ["mirror", "rented"]]
+      : [["outdate", topic, dice.pick(["edit", "delete"] as const)]];
+    return [...events, ...isAlone ? [["stop"] as const] : [], ...ending];
+  }
   const last: Event = ["unawares", topic, dice.pick(["edit", "rename", "delete"] as const)];
   return [...events, ...isAlone ? [] : [["edit", topic, "home"], ["kill"]] as const, last];
 }

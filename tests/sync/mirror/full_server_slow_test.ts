@@ -3,6 +3,8 @@ import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { PrivateDue } from "../../../lib/ring/repair/private_due.ts";
 import { exists } from "../../../lib/sync/folder/write_file.ts";
+import { MissingUploads } from "../../../lib/sync/mirror/act/missing_uploads.ts";
+import { Transfers } from "../../../lib/sync/mirror/act/transfers.ts";
 import type { Owner } from "../../cli/owner.ts";
 import { startSecond } from "../../server/club.ts";
 import { replaceMethod } from "../../server/double.ts";
@@ -92,8 +94,8 @@ for (const client of ["the secret", "a key"]) {
     if (client === "a key") owner.logIn(await owner.addKey({ name: "ada", read: [], write: ["Notes/"] }));
     await editAtHome(owner, { isMirrored: false });
     await using mirror = await owner.mirror(line);
-    assertMatch(mirror.output, /except for 1 that is stuck: "plan.txt"/);
-    if (client === "the secret") await untilStuck(owner, /No live server has the newest content of plan.txt/);
+    assertMatch(mirror.output, /except for 1 that is missing: "plan.txt"/);
+    if (client === "the secret") await untilStuck(owner, /plan.txt is missing, as no live server has/);
     owner.save({ "Notes/other.txt": "other" });
     await mirror.says(/put other.txt/);
     await startSecond(owner, {});
@@ -103,15 +105,43 @@ for (const client of ["the secret", "a key"]) {
   });
 }
 
-testAtSmallServer("a running mirror is stuck when the only server with one of its files stops", async (owner) => {
+testAtSmallServer("a running mirror says that it has a missing file that does not fit", async (owner) => {
   await putAtHome(owner, { "Notes/plan.txt": large("Monday") });
   await untilRented(owner, "joining");
   await using mirror = await owner.mirror(line);
+  let attempts = 0;
+  using _ = replaceMethod(Transfers.prototype, "add", (add) =>
+    function (this: Transfers, batches) {
+      attempts += batches.filter(({ to, bytes }) => to === "ring" && bytes === large("").length).length;
+      add.call(this, batches);
+    });
   await stopHome(owner);
-  await mirror.says(/No live server has the newest content of 1 file[^]*except for 1 that is stuck/);
-  assertNotMatch(mirror.output, /put plan|Cannot/);
-  await untilStuck(owner, /plan.txt is up to date in this folder, but no live server has its content/);
+  await mirror.says(/not uploaded yet[^]*1 file is missing in the ring[^]*except for 1 that is missing/);
+  assertNotMatch(mirror.output, /put plan/);
+  await untilStuck(owner, /plan.txt is up to date in this folder, but missing in the ring/);
+  // Later turns do not repeat the upload at once.
+  owner.save({ "Notes/other.txt": "other" });
+  await mirror.says(/put other.txt/);
+  assertEquals(attempts, 1);
 });
+
+for (const client of ["the secret", "a key"]) {
+  testAtSmallServer(`a mirror with ${client} uploads a missing file, and another mirror gets it`, async (owner) => {
+    owner.save({ "Notes/plan.txt": "Monday" });
+    await owner.mirrorOnce(line);
+    const readStamp = () => owner.context().ask(async (one) => (await one.list("Notes/plan.txt").next()).value?.stamp);
+    await makeDue(owner, { "Notes/plan.txt": "Tuesday" }, () => owner.mirrorOnce(line));
+    const stamp = await readStamp();
+    if (client === "a key") owner.logIn(await owner.addKey({ name: "ada", read: [], write: ["Notes/"] }));
+    await using second = await owner.mirror("~/Second --to Notes/ --private");
+    assertMatch(second.output, /except for 1 that is missing/);
+    await using first = await owner.mirror(line);
+    assertMatch(first.output, /put plan.txt 30 kB, which was missing in the ring\n.*1 file, equal with the ring\n/);
+    await second.says(/1 file, equal with the ring\n/);
+    assertEquals(Deno.readTextFileSync(owner.path("Second/plan.txt")).trim(), "Tuesday");
+    assertEquals(await readStamp(), stamp);
+  });
+}
 
 testAtSmallServer("an edit of a due file becomes a conflict when its holder is back", async (owner) => {
   await editAtHome(owner, { isMirrored: false });
@@ -148,11 +178,13 @@ testAtSmallServer("the rename of a folder waits for its due file, and no other f
 });
 
 for (const when of ["runs", "starts later"]) {
-  testAtSmallServer(`a mirror that ${when} refills the ring after a dismissal, without a conflict`, async (owner) => {
+  testAtSmallServer(`a mirror that ${when} refills the ring after ring forget, without a conflict`, async (owner) => {
     owner.save({ "Notes/plan.txt": "Monday" });
     await owner.mirrorOnce(line);
     await makeDue(owner, { "Notes/plan.txt": "Tuesday", "Notes/new.txt": "new" }, () => owner.mirrorOnce(line));
     await using stack = new AsyncDisposableStack();
+    // Otherwise no file would be missing any more.
+    stack.use(replaceMethod(MissingUploads.prototype, "begin", () => () => {}));
     const running = when === "runs" ? stack.use(await owner.mirror(line)) : undefined;
     await giveUpHome(owner);
     await (running ?? stack.use(await owner.mirror(line))).says(/2 files, equal with the ring\n/);
@@ -161,7 +193,7 @@ for (const when of ["runs", "starts later"]) {
   });
 }
 
-testAtSmallServer("a mirror forgets a due file that it has never got after a dismissal", async (owner) => {
+testAtSmallServer("a mirror forgets a due file that it has never got after ring forget", async (owner) => {
   await editAtHome(owner, { isMirrored: false });
   await using mirror = await owner.mirror(line);
   await giveUpHome(owner);
@@ -175,6 +207,6 @@ testAtSmallServer("a mirror sends nothing again while its server lacks files wit
   using _ = replaceMethod(PrivateDue.prototype, "hasSpaceFor", () => () => false);
   await makeDue(owner, { "Notes/plan.txt": "Tuesday" }, () => owner.mirrorOnce(line));
   assertEquals((await owner.context().status()).isPartial, true);
-  assertMatch(await owner.mirrorOnce(line), /except for 1 that is stuck/);
+  assertMatch(await owner.mirrorOnce(line), /except for 1 that is missing/);
   assertEquals(await readRing(owner, "Notes/plan.txt"), "Monday");
 });

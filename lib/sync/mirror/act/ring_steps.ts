@@ -61,7 +61,7 @@ export async function stepsToSend(
       ...(removal &&
         { old: { ...deletionFor(removal, folders.factsOfMove({ from: removal.name, to: put.name })), isMoved: true } }),
     };
-    const isSent = ring.lacking.has(put.from ?? "");
+    const isSent = ring.missing.has(put.from ?? "");
     const step: Step = source !== undefined && (!isSent || put.successor !== undefined)
       ? { type: "copy", ...base, content: { ...fields, sha256, size: upload.size } }
       : {

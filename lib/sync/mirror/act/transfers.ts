@@ -18,7 +18,7 @@ import type { FolderStep, RingStep } from "../plan.ts";
  * with a third, small one, a server would write a tenth more to its disk.
  */
 export const batchBytesMax = 4 * 1024 * 1024;
-const batchFilesMax = 1250;
+export const batchFilesMax = 1250;
 
 /** The most bytes of a batch that passes quickly on any line. */
 const quickBytesMax = 256 * 1024;

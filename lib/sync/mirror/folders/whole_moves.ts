@@ -61,24 +61,24 @@ export async function withCarriedFiles(
  * Postpones the steps of a renamed folder that has a file which neither a live server nor this folder has. The ring
  * would refuse the move, and with it all other files of its batch.
  */
-export function holdBackLacking(
+export function holdBackMissing(
   steps: readonly RingStep[],
   { parts, books }: { parts: MirrorParts; books: Bookkeeping },
 ): readonly RingStep[] {
-  const { lacking } = parts.ring;
-  if (lacking.size === 0) return steps;
+  const { missing } = parts.ring;
+  if (missing.size === 0) return steps;
   const removed = steps.flatMap(({ type, name }) => type === "remove" ? name : []);
   const renamings = new FolderIdentities(parts).findUnsentRenamings(removed);
   if (renamings.size === 0) return steps;
   // A file that is deleted or uploaded needs no content of the ring, but a carried one does.
   const settled = new Set(removed);
   for (const step of steps) if (step.type === "put" && step.successor !== undefined) settled.delete(step.from ?? "");
-  const held = new Set(lacking.keys().flatMap((name) => settled.has(name) ? [] : renamingsOf(name, renamings)));
+  const held = new Set(missing.keys().flatMap((name) => settled.has(name) ? [] : renamingsOf(name, renamings)));
   return steps.filter(({ name }) => {
     const renaming = held.values().find(({ from, to }) => name.startsWith(`${from}/`) || name.startsWith(`${to}/`));
     if (renaming === undefined) return true;
-    const text = `${renaming.from}/ is not renamed in the ring yet, as no live server has some of its files: ` +
-      "start the server that is off";
+    const text = `${renaming.from}/ is not renamed in the ring yet, as some of its files are missing. ` +
+      "No live server has them: start the server that is off";
     books.postpone(name, new LocalError(text));
     return false;
   });

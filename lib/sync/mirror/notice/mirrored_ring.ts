@@ -62,7 +62,7 @@ export class MirroredRing {
   lastCarrier = "";
   /** The names that the ring has lost, until {@linkcode takeLost}. */
   readonly #lost: string[] = [];
-  #lacking = new Map<string, Stamp>();
+  #missing = new Map<string, Stamp>();
   /** Whether the server has said, at the last comparison, that it lacks files whose names it does not know. */
   #isPartial = false;
   readonly #remote: Remote;
@@ -134,14 +134,14 @@ export class MirroredRing {
   }
 
   /**
-   * The files whose newest content no live server has, with its stamp. The server that has it may return, so the mirror
-   * does not send them again. They are lost only when the owner dismisses the problem.
+   * The missing files: no live server has stored their newest version, which has this stamp. The server that has it may
+   * return, so the mirror writes no new record for them (`missing_uploads.ts`). Only `ring forget` gives them up.
    */
-  get lacking(): ReadonlyMap<string, Stamp> {
-    return this.#lacking;
+  get missing(): ReadonlyMap<string, Stamp> {
+    return this.#missing;
   }
 
-  /** Whether a server that is off may have newer changes than {@linkcode lacking} shows. */
+  /** Whether a server that is off may have newer changes than {@linkcode missing} shows. */
   get isPartial(): boolean {
     return this.#isPartial;
   }
@@ -297,9 +297,9 @@ export class MirroredRing {
               ({ listChanges } = answer);
               this.#noteServers(client, status);
               if (this.audiences.isDue && await this.audiences.ask(client)) this.#alarm.ring();
-              // The feed does not report the repair of a content, nor the dismissal of a lack without names.
+              // The feed does not report the repair of a content, nor that files without known names were given up.
               const mayHaveEnded = hasOtherServers || (this.#isPartial && !status.isPartial);
-              if (this.#lacking.size > 0 && mayHaveEnded) await this.compare(client);
+              if (this.#missing.size > 0 && mayHaveEnded) await this.compare(client);
             }
           }
         });
@@ -342,7 +342,7 @@ export class MirroredRing {
     await this.audiences.ask(client);
     // The digest alone does not prove it: it returns to an earlier value if a file was added, deleted, and its
     // tombstone dropped.
-    const isKnown = digest === this.#state.fact("digest") && this.#changed.size + this.#lacking.size === 0;
+    const isKnown = digest === this.#state.fact("digest") && this.#changed.size + this.#missing.size === 0;
     if (!isKnown || status.compared !== undefined || status.isPartial) await this.#compareAll(client, status);
     // A stored state may have the digest, but not the markers.
     if (!dryRun) await this.#compareMarkers(client, status);
@@ -364,15 +364,15 @@ export class MirroredRing {
 
   async #compareAll(client: RingClient, status: StatusAnswer): Promise<void> {
     const state = this.#state;
-    const missing = new Set<string>();
-    await forEachInTurns(state.names(), (name) => missing.add(name));
+    const unlisted = new Set<string>();
+    await forEachInTurns(state.names(), (name) => unlisted.add(name));
     const older = new Map<string, FileRecord>();
     const outdated = new Map(this.#changed);
-    const [lacking, unstored] = [new Map<string, Stamp>(), new Set<string>()];
+    const [missing, unstored] = [new Map<string, Stamp>(), new Set<string>()];
     for await (const record of client.list(this.#prefix, { tombstones: true, lost: unstored })) {
       const name = this.localName(record);
-      missing.delete(name);
-      if (unstored.has(record.sha256)) lacking.set(name, record.stamp);
+      unlisted.delete(name);
+      if (unstored.has(record.sha256)) missing.set(name, record.stamp);
       // The ring has given up a change that the folder has not got.
       const known = outdated.get(name);
       if (known !== undefined && known.stamp > record.stamp) this.settle(name, known.stamp);
@@ -384,8 +384,8 @@ export class MirroredRing {
       if (this.#changed.get(name) === record) this.#changed.delete(name);
     }
     // The state keeps these files, so that their deletions arrive when the key may read them again.
-    const forbidden = await findForbidden(client, [...missing].map((name) => this.nameInRing(name)));
-    for (const name of forbidden) missing.delete(this.localName({ name }));
+    const forbidden = await findForbidden(client, [...unlisted].map((name) => this.nameInRing(name)));
+    for (const name of forbidden) unlisted.delete(this.localName({ name }));
     if (forbidden.length > 0) {
       this.#notes.warn(
         `The key may no longer read ${countText(forbidden.length, ["file, which stays", "files, which stay"])} here${
@@ -395,7 +395,7 @@ export class MirroredRing {
     }
     const lost: string[] = [];
     // The mirror may have written these files since they were listed.
-    const namesInRing = [...missing, ...older.keys()].map((name) => this.nameInRing(name));
+    const namesInRing = [...unlisted, ...older.keys()].map((name) => this.nameInRing(name));
     for await (const { name: nameInRing, newest } of newestVersions(client, namesInRing)) {
       const name = this.localName({ name: nameInRing });
       const [record, { stamp = "" } = {}] = [older.get(name), state.find(name)];
@@ -408,10 +408,10 @@ export class MirroredRing {
     }
     // The server may have been left alone since the first status.
     const isPartial = lost.length > 0 && (status.isPartial ?? (await client.status()).isPartial) === true;
-    const lackedBefore = this.#lacking;
-    [this.#lacking, this.#isPartial] = [lacking, isPartial];
+    const missingBefore = this.#missing;
+    [this.#missing, this.#isPartial] = [missing, isPartial];
     // A server that is off has files whose names this one does not know. It may have newer changes of these.
-    for (const name of isPartial ? lost.splice(0) : []) lacking.set(name, state.find(name)?.stamp ?? "");
+    for (const name of isPartial ? lost.splice(0) : []) missing.set(name, state.find(name)?.stamp ?? "");
     if (lost.length === 0) return;
     state.noteFact("ringRestored", "true");
     this.#notes.warn(
@@ -422,7 +422,7 @@ export class MirroredRing {
       const record = older.get(name);
       const synced: Entry["synced"] = state.find(name);
       // The server has listed the lost change in place of that record.
-      const wasDue = synced?.series === undefined && lackedBefore.has(name);
+      const wasDue = synced?.series === undefined && missingBefore.has(name);
       const isBase = record !== undefined && (wasDue || isBaseOf(record, { synced, status }));
       this.#forget(name);
       if (isBase) this.#goBackTo(record);
@@ -518,7 +518,7 @@ export class MirroredRing {
     if (record.name.startsWith(internalNames.markers)) return this.#noteMarker(record);
     const name = this.localName(record);
     if (name === "" || nameError(name) !== undefined) return;
-    if (record.stamp > (this.#lacking.get(name) ?? record.stamp)) this.#lacking.delete(name);
+    if (record.stamp > (this.#missing.get(name) ?? record.stamp)) this.#missing.delete(name);
     const known = this.#changed.get(name) ?? this.#state.find(name);
     if (known !== undefined && known.stamp >= record.stamp) return;
     const [stamp, contentType] = [this.#texts.share(record.stamp), this.#texts.share(record.contentType)];

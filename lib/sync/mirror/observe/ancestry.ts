@@ -34,7 +34,7 @@ export async function withAncestry(entries: readonly Entry[], parts: MirrorParts
     const { name, local, synced, remote } = entry;
     if (synced !== undefined && remote.stamp < synced.stamp) return;
     // The versions are on the server that is off, too. The name is planned again when that is back.
-    if (ring.lacking.has(name)) return;
+    if (ring.missing.has(name)) return;
     if (local.sha256 !== synced?.sha256) {
       if (!remote.deleted && remote.stamp !== synced?.stamp) open.push(entry);
     } else {

@@ -8,6 +8,7 @@ import { countText, sizeText } from "../../../runtime/counts.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { exclusionSentence, ignoreFileName } from "../../folder/excluded_files.ts";
 import { namesText } from "../../words.ts";
+import type { MissingUploads } from "../act/missing_uploads.ts";
 import { isSqlite } from "../databases/database_logs.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { internalFolder, obstacles } from "../notice/local_tree.ts";
@@ -35,15 +36,18 @@ export class StuckFiles {
   hasUndecided = false;
   readonly #parts: MirrorParts;
   readonly #books: Bookkeeping;
+  readonly #uploads: MissingUploads;
   /** The files of the folder that wait for their rest, and since when. */
   #waitingSince = new Map<string, number>();
   /** The missing space that the user was told last. */
   #missingBytes = 0;
-  #lackingCount = 0;
+  /** How many missing files the user knows of. */
+  #missingCount = 0;
 
-  constructor(parts: MirrorParts, books: Bookkeeping) {
+  constructor(parts: MirrorParts, { books, uploads }: { books: Bookkeeping; uploads: MissingUploads }) {
     this.#parts = parts;
     this.#books = books;
+    this.#uploads = uploads;
   }
 
   /**
@@ -72,9 +76,6 @@ export class StuckFiles {
       else found.set(name, verdict.reason);
     }
     for (const reason of found.values()) notes.warn(reason);
-    for (const name of this.#findMissing()) {
-      found.set(name, this.#explainLacking(name));
-    }
     const needs = new Map<string, number>();
     for (const [name, reason] of this.#books.reasons()) {
       // The user was told these sentences when their files failed.
@@ -83,33 +84,38 @@ export class StuckFiles {
     }
     const shortage = this.#tellShortage(needs);
     for (const name of needs.keys()) found.set(name, `Cannot get ${name}: ${shortage}`);
+    // A report names only the first files, so other faults come first.
+    for (const [name, reason] of this.#findMissing()) found.getOrInsert(name, reason);
     this.reasons = found;
   }
 
   /**
-   * The mirrored files whose content no live server has, also those that are in the folder: it may have their last
-   * copy. Tells the user when there are some.
+   * The missing files with their reasons, first those that the folder has. Tells the user when there are more of them.
+   * `lib/status/mirrors.ts` recognizes both reasons by their words.
    */
-  #findMissing(): readonly string[] {
+  #findMissing(): readonly (readonly [name: string, reason: string])[] {
     const { ring, selection, notes } = this.#parts;
-    const names = ring.lacking.keys().filter((name) => selection.findLeftOut(name) === undefined).toArray();
-    if (names.length > this.#lackingCount) {
-      notes.warn(
-        `No live server has the newest content of ${countText(names.length, "file")}${namesText(names)}. The other ` +
-          "files are synced as usual. Start the server that is off; if it is lost for good, see: ring status",
-      );
+    const names = ring.missing.keys().filter((name) => selection.findLeftOut(name) === undefined).toArray();
+    if (!this.#uploads.isBusy) {
+      if (names.length > this.#missingCount) {
+        notes.warn(
+          `${countText(names.length, ["file is", "files are"])} missing in the ring${namesText(names)}. The other ` +
+            "files are synced as usual. Start the server that is off; if it is gone for good, see: ring status",
+        );
+      }
+      this.#missingCount = names.length;
     }
-    this.#lackingCount = names.length;
-    return names;
-  }
-
-  /** The reason for a file whose content no live server has. It says if the folder has that content. */
-  #explainLacking(name: string): string {
-    const { ring, state, folder } = this.#parts;
-    const isHere = !ring.isPartial && !folder.changed.has(name) && state.find(name)?.stamp === ring.lacking.get(name);
-    return isHere
-      ? `${name} is up to date in this folder, but no live server has its content: start the server that is off`
-      : `No live server has the newest content of ${name}: start the server that is off`;
+    const { held = [], others = [] } = Object.groupBy(
+      names,
+      (name) => this.#uploads.findHeld(name) ? "held" : "others",
+    );
+    const remedy = "no live server has its content: start the server that is off";
+    return [
+      ...held.map((name) =>
+        [name, `${name} is up to date in this folder, but missing in the ring, as ${remedy}`] as const
+      ),
+      ...others.map((name) => [name, `${name} is missing, as ${remedy}`] as const),
+    ];
   }
 
   /** Says how much space is missing for files that need these bytes, if that is news. Returns the reason for each. */
