@@ -113,9 +113,14 @@ export function isPart({ name }: Pick<FileRecord, "name">): boolean {
   return name.startsWith(parts) && !name.startsWith(claims) && !name.startsWith(finishedUploads);
 }
 
+/** Whether a file is the result of a multipart upload. It is written while the parts still take their space. */
+export function isUploadResult({ name }: Pick<FileRecord, "name">): boolean {
+  return name.startsWith(internalNames.parts) && name.endsWith("/result");
+}
+
 /**
- * The small files that a full ring needs: to admit a computer or a server, to undo safely, to keep HTTPS working, and to
- * report its mirrors.
+ * The small files that a full ring needs: to purge, to admit a computer or a server, to undo safely, to keep HTTPS working, to
+ * note a deploy, and to report its mirrors.
  */
 const foldersOutsideQuota = [
   purgedFolder,
@@ -124,14 +129,13 @@ const foldersOutsideQuota = [
   internalNames.invitations,
   internalNames.lastCommands,
   internalNames.certificates,
+  internalNames.deploys,
   internalNames.mirrors,
 ];
 
-/**
- * Whether a store accepts a record although its quota is reached: a staged file, the mark of a purge, or one of those.
- */
+/** Whether a store accepts a record although its quota is reached. Staged files have their own limit (`shared_quota.ts`). */
 export function isOutsideQuota({ name }: Pick<FileRecord, "name">): boolean {
-  return isStaged(name) || foldersOutsideQuota.some((folder) => name.startsWith(folder));
+  return isStaged(name) || isUploadResult({ name }) || foldersOutsideQuota.some((folder) => name.startsWith(folder));
 }
 
 /** Checks the size of a body that comes with its record. Its hash was checked when it was received. */

@@ -94,18 +94,18 @@ Deno.test({
   fn: async () => {
     await using ring = await Ring.start({ size: 2, server: web });
     const previous = ring.server().address;
-    ring.servers.push(await startServer({ ip, port: 0, bytesMax: 1000, previous, ...web }));
+    ring.servers.push(await startServer({ ip, port: 0, bytesMax: 1000, keepAtLeastMs: 0, previous, ...web }));
     using wire = await ring.connect();
     using small = await ring.connect(2);
     await eventually(async () => (await statusOf(wire)).members.length === 3, { what: "a ring" });
     await eventually(async () => (await statusOf(small)).members.every(isAlive), { what: "copies" });
     assertEquals(await copiesOf(wire, "a", 600), 3);
-    assertEquals(await copiesOf(wire, "b", 600), 2);
+    assertEquals(await copiesOf(wire, "b", 601), 2);
     assertEquals((await statusOf(small)).readOnly, true);
     assertEquals((await small.ask({ type: "GET", item: "a" })).status, 200);
     const large = inlineBytesMax + 1;
     assertEquals(await copiesOf(wire, "large", large), 2);
-    for (const [item, size] of [["b", 600], ["large", large]] as const) {
+    for (const [item, size] of [["b", 601], ["large", large]] as const) {
       assertEquals((await small.ask({ type: "GET", item })).body, bytesOf(size));
       const { port } = new URL(ring.server(2).web ?? "");
       const target = `/${item}`;

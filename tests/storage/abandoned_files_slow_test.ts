@@ -54,7 +54,8 @@ function testOnFullDisk(
         isEvicted: () => false,
         noteStaged() {},
       };
-      store.abandoned.needs.users = { previews, commands: { isRunning: (id) => id === running, noteStaged() {} } };
+      const commands = { isRunning: (id: string) => id === running, noteStaged() {} };
+      store.abandoned.needs.users = { previews, commands, due: { has: () => false, reserveBytes: 0 } };
       const [photo, films] = [randomBytes(size), new Array<FileRecord>()];
       await put(store, "photo", photo);
       await remove(store, "photo");

@@ -75,7 +75,7 @@ testInDirectory("the staged files that no file has are counted in steps", (direc
   using database = openDatabase(`${directory}/ring.db`);
   const records = new RecordTable(database);
   const versions = new VersionTable(database, { records });
-  const changes = { totals: records.totals(), add: () => {}, released: new Set<string>(), removals: [] };
+  const changes = { totals: records.totals(), add: () => {}, released: new Set<string>(), removals: [], staged: [] };
   for (let n = 0; n < 2500; n++) {
     const { record, body } = inline(`${n}`, { body: new TextEncoder().encode(`${10_000 + n}`) });
     versions.add({ record: { ...record, name: stagingFolder + record.sha256 }, ended: 0, body }, changes);

@@ -35,7 +35,7 @@ export class SiteReserve {
   isHoldingBack = false;
   readonly #options: SiteReserveOptions;
   /** The bytes of the admitted copies that are being fetched or written. */
-  #pendingBytes = 0;
+  readonly #pendingBytes = { new: 0, staged: 0 };
   /** The end of the time in which it holds nothing back, by `performance.now()`. */
   #openUntil = -Infinity;
 
@@ -63,14 +63,21 @@ export class SiteReserve {
   /**
    * Admits a spare copy unless it would take the reserve. Returns a function to call when its fetch or its write has
    * ended; `undefined` if it is refused.
+   *
+   * A staged body has its disk space already, but its record must not take the reserve of the quota: 1.4.0 may have
+   * staged far more than that. The body stays, and its record is stored when no other server can send the file.
    */
   admit(record: FileRecord): (() => void) | undefined {
     const { store } = this.#options;
+    // A file or a version has the body, so that the record takes only a row.
+    if (!store.bringsContent(record)) return () => {};
     const stored = store.look(record.name);
     const bytes = record.stamp > (stored?.stamp ?? "") ? Math.max(0, growthOf(record, stored).bytes) : 0;
-    if (!this.#fits([record], { bytes, newBytes: this.#takesSpace(record) ? 0 : bytes })) return undefined;
-    this.#pendingBytes += bytes;
-    return () => void (this.#pendingBytes -= bytes);
+    const kind = store.versions({ name: stagingFolder + record.sha256, limit: 1 }).length > 0 ? "staged" : "new";
+    const newBytes = hasLargeBody(record) && store.hasBody(record.sha256) ? 0 : bytes;
+    if (!(kind === "staged" ? this.#fitsStaged(bytes) : this.#fits([record], { bytes, newBytes }))) return undefined;
+    this.#pendingBytes[kind] += bytes;
+    return () => void (this.#pendingBytes[kind] -= bytes);
   }
 
   /**
@@ -81,23 +88,29 @@ export class SiteReserve {
     return (growth.newBytes === 0 && records.some(({ deleted }) => deleted)) || this.#fits(records, growth);
   }
 
-  /** Whether the body of a record takes disk space already. A staged one counts as free space after its command. */
-  #takesSpace(record: FileRecord): boolean {
-    const { store } = this.#options;
-    if (!hasLargeBody(record) || !store.hasBody(record.sha256)) return false;
-    const [staged] = store.versions({ name: stagingFolder + record.sha256, limit: 1 });
-    return staged === undefined || store.abandoned?.needs.isWanted(staged) !== false;
-  }
-
   #fits(records: readonly FileRecord[], { bytes, newBytes }: Growth): boolean {
     const { store } = this.#options;
-    const reserve = bytes > 0 && performance.now() >= this.#openUntil ? this.bytes : 0;
+    const reserve = this.#reserveFor(bytes);
     if (reserve === 0) return true;
     // A body counts for the disk when it arrives, and for the quota when its record is written.
-    const needed = reserve + this.#pendingBytes;
+    const needed = reserve + this.#pendingBytes.new;
     const fitsDisk = (store.bytesLeft ?? Infinity) >= needed + Math.min(newBytes, bytes) ||
       !records.some((record) => store.bringsContent(record));
-    const fits = fitsDisk && store.hasSpaceFor({ files: 0, bytes: needed + bytes });
+    // The due records with staged bodies come first: these bodies stay anyway.
+    return this.#noteFit(fitsDisk && store.hasSpaceFor({ files: 0, bytes: needed + store.quota.dueBytes + bytes }));
+  }
+
+  #fitsStaged(bytes: number): boolean {
+    const reserve = this.#reserveFor(bytes);
+    const needed = reserve + this.#pendingBytes.new + this.#pendingBytes.staged + bytes;
+    return reserve === 0 || this.#noteFit(this.#options.store.hasSpaceFor({ files: 0, bytes: needed }));
+  }
+
+  #reserveFor(growthBytes: number): number {
+    return growthBytes > 0 && performance.now() >= this.#openUntil ? this.bytes : 0;
+  }
+
+  #noteFit(fits: boolean): boolean {
     this.isHoldingBack ||= !fits;
     return fits;
   }

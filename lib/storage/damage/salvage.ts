@@ -121,6 +121,7 @@ class Salvager {
     totals: this.#totals,
     add: (change) => this.#totals.add(change),
     removals: [],
+    staged: [],
     released: new Set(),
   };
 

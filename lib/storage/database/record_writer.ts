@@ -7,19 +7,11 @@ import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import { transactionBytesMax } from "../space/disk_space.ts";
+import type { SharedQuota } from "../space/shared_quota.ts";
 import { type DormantTable, type RecordTable, storedIn } from "./record_table.ts";
 import { type Removal, Removals } from "../versions/removals.ts";
 import type { EndedVersion } from "../store.ts";
-import {
-  decideWrite,
-  isContent,
-  isOutsideQuota,
-  keptBody,
-  needsStoredBody,
-  type Quota,
-  type RecordChange,
-  RecordTotals,
-} from "../store_rules.ts";
+import { decideWrite, isContent, keptBody, needsStoredBody, type RecordChange, RecordTotals } from "../store_rules.ts";
 import {
   bytesOfVersion,
   dropStep,
@@ -39,7 +31,7 @@ export interface RecordWriterOptions {
   readonly records: RecordTable;
   readonly versions: VersionTable;
   readonly dormant: DormantTable;
-  readonly quota: Quota;
+  readonly quota: () => SharedQuota;
   /** Whether the body of a record is in a file, with the size that the record states. */
   readonly hasFile: (record: FileRecord) => boolean;
   readonly onCommit: (changes: readonly RecordChange[]) => void;
@@ -152,13 +144,14 @@ export class RecordWriter {
     const totals = new RecordTotals(this.totals);
     const changes: RecordChange[] = [];
     const removals: Removal[] = [];
+    const staged: string[] = [];
     const add = (change: RecordChange) => {
       totals.add(change);
       changes.push(change);
     };
     const commit = () =>
       transactions.commit(() => {
-        const result = body({ totals, add, released: new Set(), removals });
+        const result = body({ totals, add, released: new Set(), removals, staged });
         // Saved because the next start may set a longer time for keeping versions: those dropped by now will be
         // missing.
         if (changes.length > 0) {
@@ -172,6 +165,7 @@ export class RecordWriter {
     const result = versions.log.table.during(commit);
     this.totals = totals;
     for (const removal of removals) this.removals.note(removal);
+    versions.staged.noteChanges(changes, staged);
     onCommit(changes);
     return result;
   }
@@ -196,13 +190,15 @@ export class RecordWriter {
     const found = isStaged(name) ? undefined : records.find(name);
     const stored = storedIn(found);
     const previous = stored?.record;
-    const isRefused = isFull && this.bringsContent(write.record);
+    // A staged body may be the only copy, and its record needs only a row.
+    const isRefused = isFull && this.bringsContent(write.record) &&
+      (isStaged(name) || records.findByBody(write.record.sha256) === undefined);
     const { outcome, record } = decideWrite(write, {
       previous,
       findDropped: (record) => dormant.find(record),
       hasBody: (record) => isDecided || this.#hasBody(record),
       hasSpaceFor: (growth) =>
-        isDecided || (!isRefused && (isOutsideQuota(write.record) || quota.accepts(changes.totals, growth))),
+        isDecided || (!isRefused && quota().acceptsRecord(write.record, { held: changes.totals, growth })),
     });
     if (isStaged(name)) {
       if (record !== undefined) versions.add({ record, ended: 0, body: write.body }, changes);

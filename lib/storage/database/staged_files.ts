@@ -3,14 +3,20 @@
  *
  * Each is stored like a version (`version_rows.ts`). Its sort key states until when it is kept.
  */
-import type { DatabaseSync, SQLInputValue, StatementSync } from "node:sqlite";
+import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { type FileRecord, stagingFolder } from "../../ring/file_record.ts";
-import { keptBody } from "../store_rules.ts";
+import { keptBody, type RecordChange } from "../store_rules.ts";
 import { stagedMs, versionNameOf } from "../versions/version_rules.ts";
 import type { RecordTable } from "./record_table.ts";
 import { firstSortKey, type StoredVersion, type VersionRows } from "./version_rows.ts";
-import { factsOf, withFacts } from "../../protocol/records/facts.ts";
-import type { StagedFile, StagingNeeds } from "../space/staging_needs.ts";
+import { StagedBytes } from "../space/staged_bytes.ts";
+import {
+  type StagedCursor,
+  type StagedPage,
+  type StagingArea,
+  type StagingNeeds,
+  withCommandOf,
+} from "../space/staging_needs.ts";
 
 /** The sort key of a staged file that expires at 0 ms. All staged files come before all versions. */
 const firstStagedSortKey = 2 * firstSortKey;
@@ -18,23 +24,10 @@ const firstStagedSortKey = 2 * firstSortKey;
 /** How many staged files are counted in one step, which takes some milliseconds. */
 const countedRows = 1000;
 
-/** How many later commands a staged file names. */
-const laterCommandsMax = 8;
-
-/** A position among the staged files: a sort key, and the ID of a row. */
-export type StagedCursor = readonly SQLInputValue[];
-
-/** Some staged files, without a check for damage. */
-interface StagedPage {
-  /** `isShared` says that a file or a version has the body, too. */
-  readonly files: readonly (StagedFile & { readonly isShared: boolean })[];
-  readonly from: StagedCursor;
-  readonly isLast: boolean;
-}
-
 /** Reads and writes the staged files of one store. `VersionTable` drops them. */
-export class StagedFiles {
+export class StagedFiles implements StagingArea {
   readonly needs: StagingNeeds;
+  readonly bytes: StagedBytes = new StagedBytes(this);
   readonly #rows: VersionRows;
   readonly #records: RecordTable;
   readonly #page: StatementSync;
@@ -86,7 +79,6 @@ export class StagedFiles {
     return bytes;
   }
 
-  /** All staged files after a position, in the order in which they were last staged. */
   *pages(from: StagedCursor = [firstStagedSortKey, 0]): Generator<StagedPage> {
     for (let isLast = false; !isLast;) {
       const rows = this.#page.all(...from);
@@ -103,6 +95,23 @@ export class StagedFiles {
       const { place: sortKey = null, id = null } = rows.at(-1) ?? {};
       from = [sortKey, id];
     }
+  }
+
+  findUnshared(sha256: string): FileRecord | undefined {
+    const [staged] = this.withBody(sha256);
+    return staged === undefined || this.#rows.isUsed(sha256) ? undefined : staged.record;
+  }
+
+  /** Updates the running total after a transaction, which has also `staged` these bodies. */
+  noteChanges(changes: readonly RecordChange[], staged: readonly string[]): void {
+    for (const body of staged) this.bytes.noteStaged(body);
+    for (const body of changes.map(({ record }) => keptBody(record))) if (body) this.bytes.noteUsed(body);
+    for (const body of changes.map(({ previous }) => keptBody(previous))) if (body) this.bytes.noteReleased(body);
+  }
+
+  /** Keeps a staged file for `stagedMs` from `now` on. */
+  renew({ row: { id, record } }: StoredVersion, now: number): void {
+    this.#rows.renew(id, { record, sortKey: firstStagedSortKey + now + stagedMs });
   }
 
   /** Whether a body is staged for a command, a preview or a change that may still use it. */
@@ -122,13 +131,6 @@ export class StagedFiles {
   withBody(sha256: string): StoredVersion[] {
     return this.#rows.of(stagingFolder + sha256);
   }
-}
-
-/** Adds the command of a write to a file that is staged already. Its other facts go on naming the first uploader. */
-function withCommandOf(write: FileRecord, known: FileRecord): FileRecord {
-  const [{ command }, { command: first, stagedAgainBy: later = [] }] = [factsOf(write), factsOf(known)];
-  if (command === undefined || command === first || later.includes(command)) return known;
-  return { ...known, more: withFacts(known.more, { stagedAgainBy: [...later, command].slice(-laterCommandsMax) }) };
 }
 
 /** Whether the sort key `first` is that of a file that was staged after the end of the version with the key `last`. */

@@ -40,7 +40,7 @@ import { PurgeMarks } from "./purge_marks.ts";
 import type { StoredRecord } from "./record_row.ts";
 import type { Kept, RecordTable } from "./record_table.ts";
 import { isStagedAfter, StagedFiles } from "./staged_files.ts";
-import { storedForm, type StoredVersion, VersionRows } from "./version_rows.ts";
+import { firstSortKey, storedForm, type StoredVersion, VersionRows } from "./version_rows.ts";
 
 /**
  * The largest body that is copied to the row of a version, in bytes. Larger ones stay in their rows, which saves
@@ -59,6 +59,8 @@ export interface Changes {
   /** Large bodies that may not be needed any more. */
   readonly released: Set<string>;
   readonly removals: Removal[];
+  /** The bodies that were staged. */
+  readonly staged: string[];
 }
 
 /** The table, and the space that versions share with the files. */
@@ -173,7 +175,10 @@ export class VersionTable implements KeptVersions {
    * The caller checks that the body is stored or given.
    */
   add({ record, ended, body }: EndedVersion & { readonly body?: Uint8Array | undefined }, changes: Changes): void {
-    if (isStaged(record.name)) return this.staged.put({ record, body }, this.#date());
+    if (isStaged(record.name)) {
+      changes.staged.push(record.sha256);
+      return this.staged.put({ record, body }, this.#date());
+    }
     if (!this.#isKept({ record, ended }, { changes })) return;
     const isNewBody = body !== undefined && this.#records.offerBody(record, body);
     if (this.rows.hasWrite(record)) {
@@ -200,7 +205,8 @@ export class VersionTable implements KeptVersions {
     this.#trimmedAt = this.#date();
     const isLogLong = this.log.trim(limit);
     for (const version of this.#withoutHeld(this.staged.expired({ limit, time: this.#expiry.time }))) {
-      this.#drop(version, { reason: "time", changes });
+      if (this.staged.needs.isDue(version.record.sha256)) this.staged.renew(version, this.#date());
+      else this.#drop(version, { reason: "time", changes });
     }
     const old = this.#withoutHeld(this.rows.endedBefore({ limit, before: this.oldest + 1 }));
     for (const version of old) this.lose(version, { reason: "time", changes });
@@ -252,7 +258,8 @@ export class VersionTable implements KeptVersions {
     const { versions, first, last } = this.rows.usersOf(sha256);
     if (last >= 0) return { user: "file", versions, bytes: size };
     const bytes = size - (this.#bodies?.savedBy(sha256) ?? 0);
-    const isUpload = isStagedAfter(first, last) && this.staged.isNeeded(sha256);
+    const isUpload = (first < firstSortKey && this.staged.needs.isDue(sha256)) ||
+      (isStagedAfter(first, last) && this.staged.isNeeded(sha256));
     return { user: isUpload ? "upload" : "versions", versions, bytes };
   }
 

@@ -4,7 +4,7 @@
  */
 import { inlineBytesMax } from "../../ring/file_record.ts";
 import type { Lack, LackOptions, NewBody } from "../store.ts";
-import { type Amount, growthOf, isContent, isOutsideQuota, isPart } from "../store_rules.ts";
+import { type Amount, isContent, isOutsideQuota, isPart } from "../store_rules.ts";
 import { attempt } from "../system/disk_error.ts";
 import type { StoreParts } from "./store_parts.ts";
 
@@ -25,28 +25,29 @@ export class Capacity {
   }
 
   get bytesLeft(): number | undefined {
-    const { abandoned, gauge, protection, quota, space, writer } = this.#parts;
-    if (this.#isDiskFull) return 0;
-    // The reserve takes its space back first.
-    const free = space.isFull ? -space.missingBytes : space.bytesLeft ?? Infinity;
-    const disk = Math.max(0, free + gauge.bytes + attempt("check the free disk space", () => abandoned.knownBytes));
-    const bytes = Math.min(disk, protection.bytesLeft, quota.bytesLeft(writer.totals));
+    const bytes = Math.min(this.diskBytesLeft, this.#parts.protection.bytesLeft, this.#parts.shared.bytesLeft);
     return bytes === Infinity ? undefined : bytes;
   }
 
-  lacksSpaceFor(name: string, size: number, { isStored }: LackOptions = {}): Lack | undefined {
-    const { changes, protection, quota, writer } = this.#parts;
+  /** The bytes of new content that fit on the disk, if all versions and abandoned files go. */
+  get diskBytesLeft(): number {
+    const { abandoned, gauge, space } = this.#parts;
+    if (this.#isDiskFull) return 0;
+    // The reserve takes its space back first.
+    const free = space.isFull ? -space.missingBytes : space.bytesLeft ?? Infinity;
+    return Math.max(0, free + gauge.bytes + attempt("check the free disk space", () => abandoned.knownBytes));
+  }
+
+  lacksSpaceFor(name: string, size: number, { isStored, freedBytes = 0 }: LackOptions = {}): Lack | undefined {
+    const { protection, shared } = this.#parts;
     if (isOutsideQuota({ name })) return undefined;
     const isFull = () => this.#isDiskFull && (!this.#checkDiskAgain() || this.#isDiskFull);
     const isNew = !isStored && isContent({ name });
     if (isNew && isFull()) return "disk";
     if (isPart({ name }) && !this.canHold({ size, isInParts: true })) return "disk";
-    // The size of the replaced file matters only near the quota. In all other cases this saves a lookup.
-    const isAllowed = quota.allows(writer.totals, growthOf({ size }, undefined)) ||
-      quota.accepts(writer.totals, growthOf({ size }, changes.look(name)));
-    if (!isAllowed) return "quota";
+    if (!shared.acceptsFile(name, { size, freedBytes })) return "quota";
     // `canHold` checks the disk for a large body: a part of it may have arrived.
-    return isNew && !protection.admitsFile(name, { size, onDisk: Math.min(size, inlineBytesMax) })
+    return isNew && !protection.admitsFile(name, { size, freedBytes, onDisk: Math.min(size, inlineBytesMax) })
       ? "protection"
       : undefined;
   }

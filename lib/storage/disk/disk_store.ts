@@ -43,7 +43,7 @@ import type {
   StoreWrite,
   VersionsOptions,
 } from "../store.ts";
-import { type Amount, higherStamp, isPart, readDifferingBuckets } from "../store_rules.ts";
+import { type Amount, higherStamp, isContent, isPart, readDifferingBuckets } from "../store_rules.ts";
 import type { Removals } from "../versions/removals.ts";
 import { Gaps } from "../versions/version_gaps.ts";
 import { dropStep, isStaged, purgedBy, versionSpace } from "../versions/version_rules.ts";
@@ -98,6 +98,10 @@ export class DiskStore implements Store {
 
   hasSpaceFor(growth: Amount): boolean {
     return this.#parts.capacity.hasSpaceFor(growth);
+  }
+
+  get quota(): Store["quota"] {
+    return this.#parts.shared;
   }
 
   get bytesInAll(): number {
@@ -184,7 +188,7 @@ export class DiskStore implements Store {
   }
 
   write(batch: readonly StoreWrite[]): WriteOutcome[] {
-    const { batches, changes, eviction, trimming } = this.#parts;
+    const { batches, changes, eviction, shared, trimming } = this.#parts;
     const at = batch.findIndex(({ listed }) => listed !== undefined);
     const change = batch[at];
     if (change?.listed !== undefined) {
@@ -199,6 +203,7 @@ export class DiskStore implements Store {
     changes.applyNames(batch.map(({ record }) => record.name));
     if (batch.some(({ record }) => isStaged(record.name) || isPart(record))) eviction.noteUnfinished();
     const outcomes = this.#staging(batch, () => transactionsOf(batch).flatMap((part) => batches.write(part)));
+    if (batch.some(({ record }) => !record.deleted && isContent(record))) shared.evictAbandoned();
     trimming.dropSome();
     return outcomes;
   }
@@ -209,7 +214,7 @@ export class DiskStore implements Store {
     const staged = records.filter(({ name }) => isStaged(name));
     const { needs } = this.abandoned;
     for (const record of staged) needs.noteArrival(record);
-    const release = this.holdVersions(records.map(({ sha256 }) => sha256));
+    const release = this.#parts.versions.held.hold(records.map(({ sha256 }) => sha256));
     try {
       return write();
     } finally {
@@ -351,7 +356,11 @@ export class DiskStore implements Store {
   }
 
   holdVersions(bodies: Iterable<string>): () => void {
-    return this.#parts.versions.held.hold(bodies);
+    const release = this.#parts.versions.held.hold(bodies);
+    return () => {
+      release();
+      if (!this.#closed.signal.aborted) attempt("drop staged files", () => this.#parts.shared.evictRefused());
+    };
   }
 
   mayLack(ended: number, name: string): boolean {
@@ -473,6 +482,7 @@ export class DiskStore implements Store {
     dropper.expire();
     if (after === "") {
       eviction.noteUnfinished();
+      versions.staged.bytes.reset();
       const isFileTouched = log.isFileTouched();
       const isTouched = await large.isTouched() || isFileTouched;
       if (this.#closed.signal.aborted || (ifTouched && !isTouched)) {

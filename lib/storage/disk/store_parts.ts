@@ -20,6 +20,7 @@ import { AbandonedFiles } from "../space/abandoned_files.ts";
 import { BatchWriter } from "../space/batch_writer.ts";
 import { DiskSpace } from "../space/disk_space.ts";
 import { Eviction } from "../space/eviction.ts";
+import { SharedQuota } from "../space/shared_quota.ts";
 import { type Store, StoreFailedError } from "../store.ts";
 import { Quota, type QuotaOptions } from "../store_rules.ts";
 import { Protection } from "../versions/protection.ts";
@@ -94,6 +95,7 @@ export class StoreParts {
   readonly protection: Protection;
   readonly batches: BatchWriter;
   readonly quota: Quota;
+  readonly shared: SharedQuota;
   readonly scrubber: Scrubber;
   readonly changes: ChangeWriter;
   readonly capacity: Capacity = new Capacity(this);
@@ -141,7 +143,7 @@ export class StoreParts {
       records: this.records,
       versions: this.versions,
       dormant: this.dormant,
-      quota: this.quota,
+      quota: () => this.shared,
       hasFile: (record) => this.#hasFile(record),
       onCommit: (changes) => {
         this.cleaner.noteCommit();
@@ -167,8 +169,9 @@ export class StoreParts {
       sync: () => this.syncNow(),
     });
     this.abandoned = new AbandonedFiles({
-      versions: this.versions,
-      dropper: this.dropper,
+      staged: this.versions.staged,
+      isHeld: (sha256) => this.versions.isHeld(sha256),
+      drop: (files) => ifSpace("drop staged files", () => (this.dropper.dropStaged(files), true)) ?? false,
       commits: () => this.transactions.count,
       now,
     });
@@ -181,7 +184,7 @@ export class StoreParts {
       abandoned: this.abandoned,
       format: new FormatMark(database, this.transactions),
       sync: () => this.syncNow(),
-      onSized: () => this.trimming.afterCompaction(),
+      onSized: () => this.trimming.trimFor(0),
     });
     opened.defer(() => this.compaction.close());
     this.gauge = new VersionGauge({
@@ -218,6 +221,7 @@ export class StoreParts {
       versions: this.versions,
       totals: () => this.writer.totals,
       quotaBytes: this.quota.bytesMax,
+      keptBytes: () => this.shared.keptBytes,
       drop: (chosen) => {
         this.trimmer.noteDropped(bytesOf(chosen));
         return this.dropper.dropForSpace(chosen);
@@ -234,6 +238,21 @@ export class StoreParts {
       shrink: () => this.space.shrinkSome(),
       unsized: bodies.uncompacted,
     });
+    this.shared = new SharedQuota({
+      quota: this.quota,
+      abandoned: this.abandoned,
+      protection: this.protection,
+      gauge: this.gauge,
+      trimFor: (bytes) => this.trimming.trimFor(bytes),
+      totals: () => this.writer.totals,
+      versionBytes: () => this.versionBytes,
+      diskBytesLeft: () => this.capacity.diskBytesLeft,
+      look: (name) => this.changes.look(name),
+      scan: (options) => this.records.scan(options),
+      hasRow: (sha256) => attempt("look for a body", () => isNeeded(sha256)),
+      isNew: (record) => this.writer.bringsContent(record),
+      isHeld: (sha256) => this.versions.isHeld(sha256),
+    });
     this.batches = new BatchWriter({
       self: this.id,
       writer: this.writer,
@@ -241,7 +260,7 @@ export class StoreParts {
       eviction: this.eviction,
       cleaner: this.cleaner,
       trimmer: this.trimmer,
-      protection: this.protection,
+      quota: this.shared,
     });
   }
 

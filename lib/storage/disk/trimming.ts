@@ -34,6 +34,7 @@ export class Trimming {
   /** Notes that all records of a change are in the table. */
   noteChangeWritten(): void {
     this.#isLogLong = this.#parts.versions.log.isOver;
+    this.#parts.shared.evictAbandoned();
   }
 
   /** Drops some entries of the log if it is too long, or else some versions. */
@@ -47,10 +48,13 @@ export class Trimming {
     if (this.#parts.changes.pending === undefined) attempt("drop versions", () => this.#parts.trimmer.step());
   }
 
-  /** Goes on with the writes that have made large versions: now it is known how much space these take. */
-  async afterCompaction(): Promise<void> {
+  /**
+   * Drops versions for so many new bytes, without a write. With 0, goes on with the writes that have made large
+   * versions: after a compaction it is known how much space these take.
+   */
+  async trimFor(bytes: number): Promise<void> {
     const { changes, trimmer } = this.#parts;
-    trimmer.noteStored(0);
+    trimmer.noteStored(bytes);
     if (!trimmer.isBusy) return;
     // Otherwise the next write would do the rest, also a deletion, and on a disk that may be fuller by then.
     for (this.dropSome(); trimmer.isBusy && changes.pending === undefined; this.dropSome()) {

@@ -8,7 +8,11 @@ import { type Stamp, stampZero } from "../../ring/stamp.ts";
 import type { RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../../ring/step.ts";
 import { BodyCleaner, BytesReader, chunkBytesMax, sha256Of } from "../body.ts";
 import { MemoryRecords } from "./memory_records.ts";
+import { MemoryStaging } from "./memory_staging.ts";
 import { MemoryVersions } from "./memory_versions.ts";
+import { AbandonedFiles } from "../space/abandoned_files.ts";
+import { SharedQuota } from "../space/shared_quota.ts";
+import { HeldBodies } from "../versions/held_bodies.ts";
 import { Protection } from "../versions/protection.ts";
 import type { Removals } from "../versions/removals.ts";
 import {
@@ -35,7 +39,6 @@ import {
 } from "../store.ts";
 import {
   type Amount,
-  growthOf,
   higherStamp,
   isContent,
   isOutsideQuota,
@@ -55,7 +58,13 @@ import {
 } from "../versions/version_choice.ts";
 import { Gaps } from "../versions/version_gaps.ts";
 import { VersionGauge } from "../versions/version_gauge.ts";
-import { bytesOfVersion, type StoreSpace, type VersionOptions, versionSpace } from "../versions/version_rules.ts";
+import {
+  bytesOfVersion,
+  isStaged,
+  type StoreSpace,
+  type VersionOptions,
+  versionSpace,
+} from "../versions/version_rules.ts";
 import { VersionTrimmer } from "../versions/version_trimmer.ts";
 
 /** Without any limit, versions have the space that a quota of so many bytes more than the files would give them. */
@@ -79,6 +88,12 @@ export class MemoryStore implements Store {
   readonly failed = new Promise<never>(() => {});
   onDamage: Store["onDamage"] = () => {};
   readonly protection: Protection;
+  readonly abandoned: AbandonedFiles;
+  readonly quota: SharedQuota;
+  readonly #staged: MemoryStaging;
+  readonly #held = new HeldBodies();
+  /** Counts the writes, and the drops of versions and staged files. */
+  #commits = 0;
   readonly #versions: MemoryVersions;
   readonly #records: MemoryRecords;
   readonly #bodies: Map<string, Uint8Array>;
@@ -144,6 +159,37 @@ export class MemoryStore implements Store {
       versionBytes: () => this.#versions.bytes,
       drop: (chosen) => this.#drop(chosen),
     });
+    this.#staged = new MemoryStaging(this.#records, versions);
+    const isHeld = (sha256: string) => this.#held.has(sha256);
+    this.abandoned = new AbandonedFiles({
+      staged: this.#staged,
+      isHeld,
+      drop: (files) => {
+        for (const file of files) versions.dropContent(file);
+        this.#releaseDropped();
+        return true;
+      },
+      commits: () => this.#commits,
+      now,
+    });
+    this.quota = new SharedQuota({
+      quota: this.#quota,
+      abandoned: this.abandoned,
+      protection: this.protection,
+      gauge: this.#gauge,
+      trimFor: (bytes) => {
+        this.#trimmer.noteStored(bytes);
+        this.#trimVersions();
+      },
+      totals: () => this.#records.totals,
+      versionBytes: () => versions.bytes,
+      diskBytesLeft: () => this.#memoryLeft() + versions.bytes,
+      look: (name) => this.look(name),
+      scan: (options) => this.scan(options),
+      hasRow: (sha256) => this.#records.needsBody(sha256),
+      isNew: (record) => this.#records.isNewContent(record),
+      isHeld,
+    });
   }
 
   get isFull(): boolean {
@@ -154,14 +200,13 @@ export class MemoryStore implements Store {
     return this.#versions.removals;
   }
 
-  lacksSpaceFor(name: string, size: number, { isStored }: LackOptions = {}): Lack | undefined {
+  lacksSpaceFor(name: string, size: number, { isStored, freedBytes = 0 }: LackOptions = {}): Lack | undefined {
     if (isOutsideQuota({ name })) return undefined;
     const isNew = !isStored && isContent({ name });
     if (isNew && this.#isMemoryFull()) return "disk";
     if (isPart({ name }) && !this.canHold({ size, isInParts: true })) return "disk";
-    const growth = growthOf({ size }, this.look(name));
-    if (!this.#quota.accepts(this.#records.totals, growth)) return "quota";
-    return isNew && !this.protection.admitsFile(name, { size, onDisk: size }) ? "protection" : undefined;
+    if (!this.quota.acceptsFile(name, { size, freedBytes })) return "quota";
+    return isNew && !this.protection.admitsFile(name, { size, freedBytes, onDisk: size }) ? "protection" : undefined;
   }
 
   hasSpaceFor(growth: Amount): boolean {
@@ -174,7 +219,7 @@ export class MemoryStore implements Store {
 
   get bytesLeft(): number | undefined {
     const left = this.#memoryLeft() + this.#versions.bytes;
-    const bytes = Math.min(left, this.protection.bytesLeft, this.#quota.bytesLeft(this.#records.totals));
+    const bytes = Math.min(left, this.protection.bytesLeft, this.quota.bytesLeft);
     return bytes === Infinity ? undefined : Math.max(0, bytes);
   }
 
@@ -231,8 +276,18 @@ export class MemoryStore implements Store {
       this.#isFull = this.#isMemoryFull() || !this.#makeSpace(bytes, { size: bytes, isInParts, replaces });
     }
     const replaced = new Set<string>();
+    const staged = batch.map(({ record }) => record).filter(({ name }) => isStaged(name));
+    for (const record of staged) this.abandoned.needs.noteArrival(record);
+    const release = this.#held.hold(
+      batch.flatMap(({ record, listed = [record] }) => listed.map(({ sha256 }) => sha256)),
+    );
     const outcomes = batch.map((write) => this.#writeOne(write, replaced));
+    release();
     this.#cleaner.noteWritten(batch, { outcomes, replaced });
+    for (const record of staged) this.abandoned.needs.noteWritten(record);
+    if (batch.some(({ record, listed }) => listed || (!record.deleted && isContent(record)))) {
+      this.quota.evictAbandoned();
+    }
     this.#trimVersions();
     return outcomes;
   }
@@ -271,9 +326,13 @@ export class MemoryStore implements Store {
     return this.#versions.endedAfter(options);
   }
 
-  /** Does nothing: memory has no other users that could fill it. */
-  holdVersions(): () => void {
-    return () => {};
+  /** Holds only staged files: memory has no other users that could fill it. */
+  holdVersions(bodies: Iterable<string>): () => void {
+    const release = this.#held.hold(bodies);
+    return () => {
+      release();
+      this.quota.evictRefused();
+    };
   }
 
   mayLack(ended: number, name: string): boolean {
@@ -304,6 +363,7 @@ export class MemoryStore implements Store {
       const isNew = this.#records.isNewContent(ended.record);
       this.#records.keep(ended, { hasBody });
       if (body !== undefined) this.#keepBodyOfVersion(sha256, body);
+      this.#staged.noteWritten(ended.record);
       if (isNew && this.#versions.isUsed(sha256)) this.#trimmer.noteStored(bytesOfVersion(ended.record));
     }
     if (gaps !== undefined) this.#versions.setUnreceived(new Gaps(gaps));
@@ -406,11 +466,7 @@ export class MemoryStore implements Store {
   /** Writes one record. Adds the body of the record that it replaces to `replaced`. */
   #writeOne(write: RecordWrite, replaced: Set<string>, isDecided = false): WriteOutcome {
     const { record, body, listed } = write;
-    const isAdmitted = isDecided ||
-      this.protection.admitsAll(
-        listed?.map((record) => ({ record })) ?? [write],
-        (one) => this.#records.isNewContent(one),
-      );
+    const isAdmitted = isDecided || (listed ? this.quota.admitsChange(listed) : this.quota.admitsBatch([write]));
     if (listed !== undefined) {
       if (!isAdmitted) return { outcome: "full" };
       for (const record of listed) this.#writeOne({ record }, replaced, true);
@@ -421,14 +477,19 @@ export class MemoryStore implements Store {
     const outcome = this.#records.write(write, {
       hasBody: ({ sha256, size }) => isDecided || this.#bodies.get(sha256)?.length === size,
       hasSpaceFor: (growth) =>
-        isDecided || (!isRefused && (isOutsideQuota(record) || this.#quota.accepts(this.#records.totals, growth))),
+        isDecided || (!isRefused && this.quota.acceptsRecord(record, { held: this.#records.totals, growth })),
     });
     if (outcome.outcome === "stored") {
       // Stores a copy, because `body` may be a view that keeps the whole receive buffer in memory.
       if (body !== undefined && body.length > 0) this.#bodies.set(record.sha256, body.slice());
       const previous = keptBody(outcome.previous);
-      if (previous !== undefined) replaced.add(previous);
+      if (previous !== undefined) {
+        replaced.add(previous);
+        this.#staged.bytes.noteReleased(previous);
+      }
     } else if (body !== undefined) this.#keepBodyOfVersion(record.sha256, body);
+    this.#commits++;
+    this.#staged.noteWritten(record);
     if (isNew && !this.#records.isNewContent(record)) this.#trimmer.noteStored(bytesOfVersion(record));
     return outcome;
   }
@@ -502,19 +563,32 @@ export class MemoryStore implements Store {
     const { bytes: fileBytes } = this.#records.totals;
     const isLimited = Math.min(this.#quota.bytesMax, this.#bytesMax) < Infinity;
     const quota = isLimited ? this.#quota.bytesMax : fileBytes + versionBytesDefault;
-    return { quota, diskBytes: this.#bytesMax, freeBytes: this.#memoryLeft(), fileBytes };
+    return {
+      quota,
+      diskBytes: this.#bytesMax,
+      freeBytes: this.#memoryLeft(),
+      fileBytes,
+      keptBytes: this.quota.keptBytes,
+    };
   }
 
   /** Drops the versions that are too old, and those for which the last writes have left no space. */
   #trimVersions(): void {
     this.#versions.expire();
     while (this.#trimmer.step());
-    this.#cleaner.release(this.#versions.takeDropped());
+    this.#releaseDropped();
   }
 
   #drop(chosen: readonly Droppable[]): void {
     for (const one of chosen) this.#versions.dropChosen(one);
-    this.#cleaner.release(this.#versions.takeDropped());
+    this.#releaseDropped();
+  }
+
+  #releaseDropped(): void {
+    const dropped = this.#versions.takeDropped();
+    this.#commits++;
+    for (const sha256 of dropped) this.#staged.bytes.noteReleased(sha256);
+    this.#cleaner.release(dropped);
   }
 
   /** Stores the body that came with a version, if the version was kept. */

@@ -6,6 +6,7 @@ import { ExpiryClock } from "../versions/expiry_clock.ts";
 import { findHalfSave, GapEdges } from "../versions/gap_edges.ts";
 import { type RemovalReason, Removals } from "../versions/removals.ts";
 import { SortedList, SortedNames } from "../sorted_list.ts";
+import { StagingNeeds, withCommandOf } from "../space/staging_needs.ts";
 import type { EndedVersion, VersionsOptions } from "../store.ts";
 import { compareName, keptBody } from "../store_rules.ts";
 import type { LastCopies } from "../versions/last_copies.ts";
@@ -38,6 +39,7 @@ interface NumberedVersion extends EndedVersion {
 export class MemoryVersions {
   readonly removals = new Removals(() => this.#date());
   readonly edges: GapEdges;
+  readonly needs: StagingNeeds;
   readonly keepMs: number;
   readonly keepAtLeastMs: number;
   readonly lastCopies: LastCopies | undefined;
@@ -67,6 +69,7 @@ export class MemoryVersions {
   /** `look` finds the current record of a name. Only `keepAtLeastMs` needs it. */
   constructor(options: VersionOptions = {}, look: (name: string) => FileRecord | undefined = () => undefined) {
     this.#look = look;
+    this.needs = new StagingNeeds(options.now);
     this.keepMs = options.keepMs ?? keepMsDefault;
     this.keepAtLeastMs = options.keepAtLeastMs ?? 0;
     this.lastCopies = options.lastCopies;
@@ -168,10 +171,17 @@ export class MemoryVersions {
   }
 
   /** Keeps a staged file for `stagedMs` from now on. */
-  putStaged(record: FileRecord): void {
-    this.#dropStaged(record.name);
+  putStaged(write: FileRecord): void {
+    const known = this.#staged.get(write.name)?.record;
+    const record = known === undefined ? write : withCommandOf(write, known);
+    this.#staged.delete(record.name);
     this.#staged.set(record.name, { record, until: this.#date() + stagedMs });
     this.#stagedBodies.add(record);
+  }
+
+  /** The staged files, in the order in which they were last staged. */
+  get staged(): readonly FileRecord[] {
+    return [...this.#staged.values()].map(({ record }) => record);
   }
 
   #dropStaged(name: string): void {
@@ -184,9 +194,9 @@ export class MemoryVersions {
 
   /** Drops the versions and staged files that are too old. */
   expire(): void {
-    for (const [name, { until }] of this.#staged) {
+    for (const [name, { record, until }] of this.#staged) {
       if (until > this.#expiry.time) break;
-      this.#dropStaged(name);
+      if (!this.needs.isDue(record.sha256)) this.#dropStaged(name);
     }
     for (;;) {
       const [version] = this.#versions.from(first);
@@ -199,7 +209,8 @@ export class MemoryVersions {
   useOf({ sha256, size }: FileRecord): BodyUse {
     const versions = this.withBody(sha256);
     const stagedAt = (this.#staged.get(stagingFolder + sha256)?.until ?? -Infinity) - stagedMs;
-    const isStagedAgain = versions.every(({ ended }) => ended < stagedAt);
+    const isStagedAgain = versions.every(({ ended }) => ended < stagedAt) ||
+      (stagedAt > -Infinity && this.needs.isDue(sha256));
     return { user: isStagedAgain ? "upload" : "versions", versions: versions.length, bytes: size };
   }
 
@@ -250,7 +261,7 @@ export class MemoryVersions {
   }
 
   /** Drops the content of a file from the staging area. */
-  dropContent({ sha256 }: FileRecord): void {
+  dropContent({ sha256 }: Pick<FileRecord, "sha256">): void {
     this.#dropStaged(stagingFolder + sha256);
   }
 

@@ -13,10 +13,10 @@ import type { DiskSpace } from "./disk_space.ts";
 import type { RecordWriter, WriteOptions, Written } from "../database/record_writer.ts";
 import type { Eviction, Need } from "./eviction.ts";
 import { isPart } from "../store_rules.ts";
-import type { Protection } from "../versions/protection.ts";
 import { lastGroupFor } from "../versions/version_choice.ts";
 import { bytesOfName, isStaged } from "../versions/version_rules.ts";
 import type { VersionTrimmer } from "../versions/version_trimmer.ts";
+import type { SharedQuota } from "./shared_quota.ts";
 import { needOf } from "./staged_need.ts";
 
 /**
@@ -41,7 +41,7 @@ export interface BatchWriterParts {
   readonly eviction: Eviction;
   readonly cleaner: BodyCleaner;
   readonly trimmer: VersionTrimmer;
-  readonly protection: Protection;
+  readonly quota: SharedQuota;
 }
 
 /** Writes the batches and the changes of one store. */
@@ -54,7 +54,7 @@ export class BatchWriter {
   readonly #eviction: Eviction;
   readonly #cleaner: BodyCleaner;
   readonly #trimmer: VersionTrimmer;
-  readonly #protection: Protection;
+  readonly #quota: SharedQuota;
 
   constructor(parts: BatchWriterParts) {
     this.#self = parts.self;
@@ -63,13 +63,13 @@ export class BatchWriter {
     this.#eviction = parts.eviction;
     this.#cleaner = parts.cleaner;
     this.#trimmer = parts.trimmer;
-    this.#protection = parts.protection;
+    this.#quota = parts.quota;
   }
 
   /** Writes a batch in one transaction. On a full disk, only the writes that bring content may drop versions. */
   write(batch: readonly RecordWrite[]): readonly WriteOutcome[] {
     const write = (isFull: boolean) => ifSpace("write records", () => this.#commit(batch, { isFull }))?.outcomes;
-    if (!this.#isAdmitted(batch)) {
+    if (!this.#quota.admitsBatch(batch)) {
       return (batch.length === 1 ? write(true) : undefined) ?? this.#writeHalves(batch);
     }
     const quickly = this.#space.isFull ? undefined : write(false);
@@ -108,10 +108,6 @@ export class BatchWriter {
     return { besides, replaces, forPreview: needs.every(({ forPreview }) => forPreview) || undefined };
   }
 
-  #isAdmitted(writes: readonly RecordWrite[]): boolean {
-    return this.#protection.admitsAll(writes, (record) => this.#writer.bringsContent(record));
-  }
-
   #writeHalves(batch: readonly RecordWrite[]): readonly WriteOutcome[] {
     if (batch.length === 1) return batch.map(({ record }) => this.#refuse(record));
     const middle = batch.length >> 1;
@@ -128,7 +124,7 @@ export class BatchWriter {
 
   /** Whether the disk has space for the rows of a change. Only a change that brings content drops versions for them. */
   findSpaceFor(records: readonly FileRecord[]): boolean {
-    if (!this.#isAdmitted(records.map((record) => ({ record })))) return false;
+    if (!this.#quota.admitsChange(records)) return false;
     const bytes = bytesOfRows(records);
     const lacking = () => bytes - (this.#space.bytesLeft ?? Infinity);
     if (!this.#space.isFull && lacking() < 0) return true;

@@ -72,6 +72,8 @@ export interface EvictionOptions {
   readonly totals: () => RecordTotals;
   /** The most bytes of files that are allowed. */
   readonly quotaBytes: number;
+  /** See `StoreSpace.keptBytes`. */
+  readonly keptBytes: () => number;
   /** Drops versions, and entries of the log that have no space, durably. Returns whether there was anything to drop. */
   readonly drop: (chosen: readonly Droppable[]) => boolean;
   /** A monotonic clock, in milliseconds. */
@@ -222,14 +224,20 @@ export class Eviction {
 
   /** Measures the space for files and versions together. This is quick, and may find less space than there is. */
   measure(): StoreSpace {
-    const { space, quotaBytes, now } = this.#options;
+    const { space, quotaBytes, keptBytes, now } = this.#options;
     const { bytes, versionBytes } = this.#options.totals();
     const usedBytes = bytes + versionBytes;
     const isKnown = now() - this.#disk.at < measuredMs && Math.abs(usedBytes - this.#disk.usedBytes) < measuredBytes;
     if (!isKnown) {
       this.#disk = { at: now(), usedBytes, free: space.bytesLeft ?? Infinity, inAll: space.bytesInAll ?? Infinity };
     }
-    return { quota: quotaBytes, diskBytes: this.#disk.inAll, freeBytes: this.#disk.free, fileBytes: bytes };
+    return {
+      quota: quotaBytes,
+      diskBytes: this.#disk.inAll,
+      freeBytes: this.#disk.free,
+      fileBytes: bytes,
+      keptBytes: keptBytes(),
+    };
   }
 
   /**

@@ -1,19 +1,45 @@
 /**
- * Says which staged files are still needed: those of running commands, of previews, and of changes that are claimed. A
+ * Says which staged files are still needed: those of running commands, previews, due records and claimed changes. A
  * store cannot find that out by itself, so its server tells it. Until then, all are needed.
  */
-import { factOf, factsOf } from "../../protocol/records/facts.ts";
+import type { SQLInputValue } from "node:sqlite";
+import { factOf, factsOf, withFacts } from "../../protocol/records/facts.ts";
 import { type FileRecord, isChangeList } from "../../ring/file_record.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
+import type { StagedBytes } from "./staged_bytes.ts";
 
 /** How long a change is expected after its last claim, in milliseconds. Its creator gives up earlier. */
 export const claimedMs = 60_000;
+
+/** How many later commands a staged file names. */
+const laterCommandsMax = 8;
 
 /** How many claimed changes are remembered. Each server makes one change at a time. */
 const claimsMax = 256;
 
 /** The fields of a staged file that say who may need it. */
 export type StagedFile = Pick<FileRecord, "name" | "sha256" | "size" | "contentType" | "more">;
+
+/** A position among the staged files: a sort key, and the ID of a row. */
+export type StagedCursor = readonly SQLInputValue[];
+
+/** Some staged files, without a check for damage. */
+export interface StagedPage {
+  /** `isShared` says that a file or a version has the body, too. */
+  readonly files: readonly (StagedFile & { readonly isShared: boolean })[];
+  readonly from: StagedCursor;
+  readonly isLast: boolean;
+}
+
+/** The staged files of a store. */
+export interface StagingArea {
+  readonly needs: StagingNeeds;
+  readonly bytes: StagedBytes;
+  /** All staged files after a position, in the order in which they were last staged. */
+  pages(from?: StagedCursor): Iterable<StagedPage>;
+  /** The staged file with a body, unless a file or a version has the body, too, or its row is damaged. */
+  findUnshared(sha256: string): StagedFile | undefined;
+}
 
 /** The server of a store. */
 export interface StagingUsers {
@@ -32,6 +58,12 @@ export interface StagingUsers {
     isEvicted(until: number): boolean;
     /** Gets each staged file that may be a preview, after it is written. */
     noteStaged(record: FileRecord): void;
+  };
+  readonly due: {
+    /** Whether a private due record has this body. The staged file may be its only copy. */
+    has(sha256: string): boolean;
+    /** The bytes that the server keeps free for its site. */
+    readonly reserveBytes: number;
   };
 }
 
@@ -70,11 +102,21 @@ export class StagingNeeds {
     return this.users?.previews.areRead === false;
   }
 
-  /** Whether a running command or a preview needs a staged file. */
+  /** Whether a running command, a preview or a due record needs a staged file. */
   isWanted(file: StagedFile): boolean {
     const { users } = this;
     if (users === undefined || mayBePreview(file)) return true;
-    return commandsOf(file).some((command) => users.commands.isRunning(command)) || users.previews.has(file.sha256);
+    return commandsOf(file).some((command) => users.commands.isRunning(command)) || this.isKept(file.sha256);
+  }
+
+  /** Whether a preview or a due record needs a body, also after its command. */
+  isKept(sha256: string): boolean {
+    return this.users?.previews.has(sha256) === true || this.isDue(sha256);
+  }
+
+  /** Whether a private due record needs a body. */
+  isDue(sha256: string): boolean {
+    return this.users?.due.has(sha256) === true;
   }
 
   /** Evicts the oldest preview. Returns whether there was one. */
@@ -142,6 +184,13 @@ export function mayBePreview(file: StagedFile): boolean {
 export function commandsOf(file: Pick<FileRecord, "more">): readonly string[] {
   const { command, stagedAgainBy = [] } = factsOf(file);
   return command === undefined ? stagedAgainBy : [command, ...stagedAgainBy];
+}
+
+/** Adds the command of a write to a file that is staged already. Its other facts go on naming the first uploader. */
+export function withCommandOf(write: FileRecord, known: FileRecord): FileRecord {
+  const [{ command }, { command: first, stagedAgainBy: later = [] }] = [factsOf(write), factsOf(known)];
+  if (command === undefined || command === first || later.includes(command)) return known;
+  return { ...known, more: withFacts(known.more, { stagedAgainBy: [...later, command].slice(-laterCommandsMax) }) };
 }
 
 /** The beginning of a hash, for sets of 100,000 in little memory. A collision only keeps a file for longer. */

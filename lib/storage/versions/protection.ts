@@ -35,6 +35,15 @@ export interface ProtectionOptions {
   readonly abandonedBytes?: () => number;
 }
 
+/** See `LackOptions.freedBytes`. */
+interface Freed {
+  readonly freedBytes?: number;
+}
+
+interface NewWrites extends Freed {
+  readonly isNew: (record: FileRecord) => boolean;
+}
+
 /** The protected copies of one store. */
 export class Protection {
   readonly #options: ProtectionOptions;
@@ -97,41 +106,47 @@ export class Protection {
   }
 
   /** Whether new content may be stored, by `--keep-at-least`. The content that it replaces keeps its space. */
-  admits({ inQuota, onDisk }: Readonly<Record<"inQuota" | "onDisk", number>>): boolean {
+  admits({ inQuota, onDisk, freedBytes = 0 }: Readonly<Record<"inQuota" | "onDisk", number>> & Freed): boolean {
     if (this.ms === 0) return true;
     const space = this.#options.measure();
     // The first condition saves the census while all versions fit.
     const fitsDisk = onDisk === 0 || onDisk <= space.freeBytes - marginOf(space) || onDisk <= this.#leftOfDisk(space);
-    if (this.#fitsQuota(inQuota) && fitsDisk) return true;
+    if (this.#fitsQuota(inQuota, freedBytes) && fitsDisk) return true;
     this.#wantedBytes = Math.min(Math.max(inQuota, onDisk), freeShare * Math.min(space.quota, space.diskBytes));
     return false;
   }
 
   /** Whether a file may be received, of which `onDisk` bytes need space now. Its command may turn out to be a deploy. */
-  admitsFile(name: string, { size, onDisk }: Readonly<Record<"size" | "onDisk", number>>): boolean {
-    if (this.lastCopies === undefined) return this.admits({ inQuota: size, onDisk });
+  admitsFile(
+    name: string,
+    { size, onDisk, freedBytes = 0 }: Readonly<Record<"size" | "onDisk", number>> & Freed,
+  ): boolean {
+    if (this.lastCopies === undefined) return this.admits({ inQuota: size, onDisk, freedBytes });
     const { kept } = this.#options;
-    return this.#fitsQuota(size) ||
-      this.#fitsQuota(size - this.#freedBy({ name }, { isExempt: isPublishedIn(kept, name) }));
+    return this.#fitsQuota(size, freedBytes) ||
+      this.#fitsQuota(size - this.#freedBy({ name }, { isExempt: isPublishedIn(kept, name) }), freedBytes);
   }
 
   /** The same for the writes of a batch or a change. A body that is not part of its write is on the disk already. */
-  admitsAll(writes: readonly RecordWrite[], isNew: (record: FileRecord) => boolean): boolean {
-    if (this.lastCopies !== undefined) return this.#admitsByDefault(writes.map(({ record }) => record), isNew);
+  admitsAll(writes: readonly RecordWrite[], { isNew, freedBytes = 0 }: NewWrites): boolean {
+    if (this.lastCopies !== undefined) {
+      return this.#admitsByDefault(writes.map(({ record }) => record), { isNew, freedBytes });
+    }
     const contents = this.ms === 0 ? [] : writes.filter(({ record }) => isNew(record));
     return this.admits({
       inQuota: contents.reduce((sum, { record }) => sum + record.size, 0),
       onDisk: contents.reduce((sum, { body }) => sum + (body?.length ?? 0), 0),
+      freedBytes,
     });
   }
 
-  #admitsByDefault(records: readonly FileRecord[], isNew: (record: FileRecord) => boolean): boolean {
+  #admitsByDefault(records: readonly FileRecord[], { isNew, freedBytes }: Required<NewWrites>): boolean {
     const bytesOf = (records: readonly FileRecord[]) => records.reduce((sum, { size }) => sum + size, 0);
-    if (!this.hasQuota || this.#fitsQuota(bytesOf(records))) return true;
+    if (!this.hasQuota || this.#fitsQuota(bytesOf(records), freedBytes)) return true;
     // The change that uses a staged file is judged.
     const files = records.filter(({ name }) => !isStaged(name));
-    const freedBytes = files.reduce((sum, record) => sum + this.#freedBy(record), 0);
-    return this.#fitsQuota(bytesOf(files.filter(isNew)) - freedBytes);
+    const evictedBytes = files.reduce((sum, record) => sum + this.#freedBy(record), 0);
+    return this.#fitsQuota(bytesOf(files.filter(isNew)) - evictedBytes, freedBytes);
   }
 
   /** The bytes that a write lets the store evict: an older version, and the content that it ends if that is exempt. */
@@ -144,9 +159,10 @@ export class Protection {
     return (isFree ? current.size : 0) + (next.deleted ? 0 : this.supersededBytesOf([name]));
   }
 
-  #fitsQuota(bytes: number): boolean {
+  #fitsQuota(bytes: number, freedBytes: number): boolean {
     if (bytes <= 0) return true;
-    const space = this.#options.measure();
+    const now = this.#options.measure();
+    const space = { ...now, fileBytes: Math.max(0, now.fileBytes - freedBytes) };
     // The first condition saves the census while all versions fit.
     return bytes <= quotaOfVersions(space) - this.#options.versionBytes() || bytes <= this.#leftOfQuota(space);
   }

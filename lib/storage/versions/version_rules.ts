@@ -120,6 +120,8 @@ export interface StoreSpace {
   readonly freeBytes: number;
   /** The bytes of all files, without the parts of uploads. */
   readonly fileBytes: number;
+  /** The bytes of the staged files that take space from versions (`shared_quota.ts`); 0 if absent. */
+  readonly keptBytes?: number;
 }
 
 /** The bytes of deleted files, and of all other versions. */
@@ -160,9 +162,14 @@ export function marginOf({ diskBytes }: Pick<StoreSpace, "diskBytes">): number {
   return Math.min(freeShare * diskBytes, freeBytesMax);
 }
 
+/** The most bytes that files, versions and staged files may take together. */
+export function sharedLimitOf(quota: number): number {
+  return quota + spaceShare * quota;
+}
+
 /** The bytes that the quota leaves to all versions. */
-export function quotaOfVersions({ quota, fileBytes }: StoreSpace): number {
-  return spaceShare * quota + Math.max(0, quota - fileBytes);
+export function quotaOfVersions({ quota, fileBytes, keptBytes = 0 }: StoreSpace): number {
+  return Math.max(0, spaceShare * quota + Math.max(0, quota - fileBytes) - keptBytes);
 }
 
 /** The most bytes that versions of both kinds may take together, while they take `versionBytes`. */

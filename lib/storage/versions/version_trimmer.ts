@@ -116,7 +116,7 @@ export class VersionTrimmer {
     // Bytes that have fitted are not owed any more. A write whose version has no size yet may still need space.
     this.#owedBytes -= isUnsized ? bytesOf(chosen) : Math.max(owed, bytesOf(chosen));
     this.#isDue &&= this.#owedBytes > this.#dueBytes;
-    // Their space has counted as free, and the disk is short even so. They are outside the other limits.
+    // Their space has counted as free, and the disk is short even so.
     while (chosen.length > 0 && space.freeBytes < marginOf(space) && dropAbandoned?.()) yield;
     for (let start = 0; start < chosen.length; start += dropsAtOnce) {
       if (start > 0) yield;

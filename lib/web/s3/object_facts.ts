@@ -60,8 +60,8 @@ function withoutFraming(encoding: string): string {
  * @throws {S3Error} If they are too long.
  */
 export function encodeFacts(facts: Facts): string {
-  const { acl, copies, etag, headers = {}, joins, key, meta = {}, parts, sum, type } = facts;
-  const encode = (optional: Pick<Facts, "joins" | "parts">) =>
+  const { acl, copies, etag, headers = {}, joins, key, meta = {}, parts, replacing, sum, type } = facts;
+  const encode = (optional: Pick<Facts, "joins" | "parts" | "replacing">) =>
     withFacts(undefined, {
       acl,
       copies,
@@ -73,7 +73,7 @@ export function encodeFacts(facts: Facts): string {
       sum,
       type,
     });
-  const whole = encode({ joins, parts });
+  const whole = encode({ joins, parts, replacing });
   if (!isLongerThan(whole, factsBytesMax)) return whole;
   // The facts about parts can be left out: most clients never ask for their sizes.
   const text = encode({});

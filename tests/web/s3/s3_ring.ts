@@ -1,16 +1,18 @@
 /** Rings for tests of S3, with a signing client for each server. */
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
-import { Ring } from "../../server/ring.ts";
+import { Ring, type RingOptions } from "../../server/ring.ts";
 import type { HttpAnswer } from "../exchange.ts";
 import { s3Client } from "./s3_client.ts";
 
 export const secretKey: string = Secret.generate();
 
 /** Starts servers with a secret. */
-export function startS3Ring({ size = 1, web = {} }: { size?: number; web?: WebOptions } = {}) {
+export function startS3Ring(
+  { size = 1, web = {}, server }: Pick<RingOptions, "size" | "server"> & { web?: WebOptions } = {},
+) {
   const secret = new Secret(secretKey);
-  return Ring.start({ size, server: { secret, web: { ip: "127.0.0.1", port: 0, secret, ...web } } });
+  return Ring.start({ size, server: { ...server, secret, web: { ip: "127.0.0.1", port: 0, secret, ...web } } });
 }
 
 /** The HTTP port of a server. */

@@ -8,6 +8,29 @@ import { clientOf, portOf, startS3Ring, textsIn } from "./s3_ring.ts";
 
 const partBytes = 5 * 1024 ** 2;
 
+testWithNet("an upload replaces a file of most of the quota, and one that is too large is refused", async () => {
+  await using ring = await startS3Ring({ size: 2, server: { bytesMax: 2 * partBytes - 1000, keepAtLeastMs: 0 } });
+  const send = clientOf(ring);
+  await send({ method: "PUT", target: "/b01" });
+  const upload = async (parts: readonly Uint8Array[]) => {
+    const [id = ""] = textsIn(await send({ method: "POST", target: "/b01/film?uploads" }), "UploadId");
+    const target = `/b01/film?uploadId=${id}`;
+    for (const [index, body] of parts.entries()) {
+      const { status } = await send({ method: "PUT", target: `${target}&partNumber=${index + 1}`, body });
+      if (status !== 200) return status;
+    }
+    const done = await send({ method: "POST", target, body: partList(parts.map((part) => md5(part))) });
+    return textsIn(done, "ETag").length === 1 ? done.status : done.text;
+  };
+  for (const byte of [1, 2]) {
+    assertEquals(await upload([new Uint8Array(partBytes).fill(byte), Uint8Array.of(byte)]), 200);
+  }
+  using other = await ring.connect(1);
+  const status = await other.ask({ type: "STATUS" });
+  assertEquals(status.type === "STATUS" && status.members.map(({ status }) => status), ["alive", "alive"]);
+  assertEquals(await upload([3, 4].map((byte) => new Uint8Array(partBytes).fill(byte))), 507);
+});
+
 testWithNet("an upload begins at one server, goes on at a second, and ends at a third", async () => {
   await using ring = await startS3Ring({ size: 3 });
   const [a, b, c] = [clientOf(ring, 0), clientOf(ring, 1), clientOf(ring, 2)];
