@@ -43,6 +43,8 @@ export interface Result {
   readonly keptRubbish?: readonly string[];
   /** The staged files that went although they were needed. */
   readonly lostStaged?: readonly string[];
+  /** The commands after which a server has exceeded its quota, or that it has refused although they fit. */
+  readonly quotaFaults?: readonly string[];
   /** The findings about versions that went for room, and about kept backups, in a new ring. */
   readonly wrongDrops?: readonly string[];
   /** The last copies that are gone without a problem, or although they were protected. */

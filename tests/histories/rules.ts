@@ -74,6 +74,9 @@ export const rules = {
   /** The staged files of a running command, a preview or a claimed change stay at every server. */
   staged: ({ result }: Evidence) => result.lostStaged ?? [],
 
+  /** A server never holds more than the quota and its tenth after a command, and stores a deploy that fits. */
+  quota: ({ result }: Evidence) => result.quotaFaults ?? [],
+
   /** Older versions make room first; then deleted files and the newest version of each file, the oldest first. */
   room: ({ result }: Evidence) => result.wrongDrops ?? [],
 

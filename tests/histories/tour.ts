@@ -75,6 +75,7 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "recover", place: "bbb/", step: 4 },
   { do: "rebuild" },
   { do: "cancelledCommands", servers: 2, events: ["preview", "slow", "exceed", "upload", "finish"] },
+  { do: "sharedQuota", hasHome: true, events: ["archive", "deploy"] },
   { do: "fillingDisk", percent: 92, days: ["delete", "edit", "film", "add"] },
   { do: "reusedNames", protects: false, events: ["deleteScan", "fileScan", "save", "overwriteTwice", "add", "add"] },
   {

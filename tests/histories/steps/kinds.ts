@@ -18,6 +18,7 @@ import { download, mirror, preview, privateMirror, publish, sync } from "./folde
 import { guestPut, promote, putHidden } from "./guests.ts";
 import { login, logout } from "./logins.ts";
 import { movedSite } from "./moved_site.ts";
+import { sharedQuota } from "./shared_quota.ts";
 import { slippedDeploy } from "./slipped_deploy.ts";
 import { builtSites } from "./built_sites.ts";
 import { fullServers } from "./full_servers.ts";
@@ -135,6 +136,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     overfill,
     squeeze,
     cancelledCommands,
+    sharedQuota,
     fillingDisk,
     reusedNames,
     emptyFolders,
