@@ -31,6 +31,8 @@ Deno.test({
 
     await large.stop("SIGKILL");
     await watched.waitForText("tr[data-name='docs/large.txt'] .path", "missing");
+    await watched.waitForText(".state h1", "2 files are missing");
+    await watched.waitForText(".state .why", "1 file in docs/");
     await page.waitForSelector("#partial-hint", { state: "hidden" });
     await page.click("a[title='large.txt']");
     await watched.waitForText(".preview", "This file is missing");

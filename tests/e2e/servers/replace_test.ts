@@ -89,13 +89,14 @@ testOnMachine("a smaller server replaces another one only with --yes, and says w
   assertMatch(refused.stderr, /only copy of about [67] files, and new \(.*\) is full/);
   assertEquals([refused.code, old.isRunning], [1, true]);
   const forced = await run(machine, ["old", "leave --yes"]);
-  assertMatch(forced.stderr, /Keep the data folder/);
+  assertMatch(forced.stderr, /About [67] files are only on this server.*Keep its data folder/);
   assertEquals([forced.code, await old.exited], [0, 0]);
   assertEquals((await run(machine, ["new", "forget old"])).code, 1);
-  const forgotten = await run(machine, ["new", "forget old --yes"]);
-  assertMatch(forgotten.stderr, /About [67] files are only on old\. Keep its data folder/);
-  assertEquals(forgotten.code, 0);
   assertMatch((await run(machine, ["new", "list"])).stderr, /[67] listed files are missing/);
+  const forgotten = await run(machine, ["new", "forget old --yes"]);
+  assertMatch(forgotten.stderr, /[67] files are missing that only old has.*Keep its data folder/);
+  assertEquals(forgotten.code, 0);
+  assertMatch(forgotten.stdout, /^gave up [67] missing files$/m);
 });
 
 testOnMachine("ring leave waits for a server behind a slow line", async (machine) => {
