@@ -23,6 +23,7 @@ export const dueFileBugs: readonly PlantedBug[] = [
     file: "lib/server/backend/own_state.ts",
     find: "!freshness.knowsNamesAt(completeness.onlyAt.filter(({ id }) => !givenUp.includes(id)))",
     replace: "completeness.onlyAt.some(({ id }) => !givenUp.includes(id))",
+    also: [{ find: "!known.hasUnknownMembers || ", replace: "" }],
   },
   {
     name: "a due file closes the WebDAV lists of all folders above it",
