@@ -21,7 +21,7 @@ Deno.test("a change is written without another look at files that were compared"
     store.openBody = (sha256) => sha256 === list.sha256 ? assertUnreachable() : openBody(sha256);
     const stamp = "019b00000000-0000-00000000000000000000000000000000";
     const prepared = await lists.prepare({ record: { name: changeName, stamp, ...list, contentType: "" } });
-    assert("listed" in prepared);
+    assert(!("outcome" in prepared));
     assertEquals(prepared.listed.map(({ name }) => name), ["a", "b"]);
   } finally {
     store.close();
@@ -97,7 +97,7 @@ Deno.test("a long list is prepared in short turns, with its records sorted for t
       const prepared = await new ChangeLists(store).prepare({
         record: { name: changeName, stamp, ...list, contentType: "" },
       });
-      assert("listed" in prepared);
+      assert(!("outcome" in prepared));
       const sorted = prepared.pending?.scan({ limit: 1000, tombstones: true }, () => []);
       assertEquals(sorted?.map(({ name }) => name), names.toReversed());
     });
