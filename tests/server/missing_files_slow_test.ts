@@ -132,3 +132,16 @@ testWithoutSite(
   },
   options,
 );
+
+testAsOwner("the files that a small server has staged of a large upload outlast its other server", async (owner) => {
+  await openClub(owner);
+  const names = ["a", "b", "c", "d", "e", "f"].map((name) => `videos/${name}.mp4`);
+  owner.save(Object.fromEntries(names.map((name) => [name, name.padEnd(120_000)])));
+  await leaveSmallAloneAfter(owner, () => owner.run("put ~/videos"));
+  await eventually(async () => {
+    const [heads, gets] = [[], []] as [number[], number[]];
+    for (const name of names) heads.push(await statusOf(owner, `HEAD /${name}`));
+    for (const name of names) gets.push(await statusOf(owner, `GET /${name}`));
+    return heads.includes(200) && heads.includes(503) && heads.join() === gets.join();
+  });
+}, options);
