@@ -87,3 +87,11 @@ export async function leaveSmallAloneAfter(owner: Owner, write: () => Promise<un
   owner.address = small.address;
   await untilAlone(owner);
 }
+
+/** Waits until the server that gets the commands has listed the files of the others, and has no space for one of them. */
+export async function untilOneIsRefused(owner: Owner): Promise<void> {
+  await eventually(async () => {
+    const { readOnly, completeness } = await owner.context().status();
+    return readOnly && completeness?.lacking === 1;
+  });
+}

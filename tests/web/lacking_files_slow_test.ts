@@ -303,7 +303,7 @@ testWithoutSite("the pages of --listing mark a lacking file for browsers, and re
   const statusOf = async (target: string) => (await visit(server, { target, headers: { Authorization } })).status;
   assertEquals([await statusOf("/Pictures/trip/"), await statusOf("/Pictures/")], [503, 200]);
   const { text } = await visit(server, { target: "/Pictures/trip/", headers: { ...browser, Authorization } });
-  assert(text.includes("lacking.jpg</a> (unavailable)"));
+  assert(text.includes("lacking.jpg</a> (missing)"));
   // The list of a visitor does not have the private file.
   assertEquals((await visit(server, { target: "/Pictures/", headers: restic })).status, 200);
 }, options);

@@ -3,7 +3,7 @@ import type { Remote } from "../../client/remote.ts";
 import { unlessFailed } from "../../client/ring_error.ts";
 import type { ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
 import { printable } from "../../protocol/records/name.ts";
-import { nameMirror } from "../../status/mirrors.ts";
+import { isAboutMissingFile, nameMirror } from "../../status/mirrors.ts";
 import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
 
 /** A warning for each mirror that is stuck with files of this name or folder. Call this before the restore. */
@@ -25,7 +25,9 @@ export function isStuckAt(mirror: ListedMirror, name: string): boolean {
   // A report names only its first stuck files, and no waiting ones.
   if (state === "away" && waiting > 0) return overlap(folder, name);
   if (stuckCount === busyCount) return false;
-  return stuckCount > stuck.length ? overlap(folder, name) : stuck.some((file) => overlap(folder + file.name, name));
+  return stuckCount > stuck.length
+    ? overlap(folder, name)
+    : stuck.some((file) => !isAboutMissingFile(file) && overlap(folder + file.name, name));
 }
 
 /** Whether two names are the same, or one is a folder with the other. */

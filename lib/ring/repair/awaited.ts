@@ -2,6 +2,7 @@
  * The awaited members: those that may have outlived this server, as they were live when it stopped (Skeen, "Determining
  * the Last Process to Fail", 1985). Until it has the list of one of them, its own list may be old.
  *
+ * - The list of another member counts, too, if that has their files, or waits for nobody.
  * - If that member waits for others, this server takes over the wait. So does a new server.
  * - If that member waits for this server, both have stopped together. Only a wait that both had before goes on.
  */
@@ -45,6 +46,11 @@ export class Awaited {
     return self?.status === "alive" || !others.some(({ id }) => ids.includes(id)) ? ids : [];
   }
 
+  /** For the first page of a pull. A new server does not know yet whether it waits, and 1.4.0 never says so. */
+  get facts(): Pick<Page, "awaited"> {
+    return this.#isNew ? {} : { awaited: this.ids };
+  }
+
   /** A member has listed all its files. */
   noteList(id: MemberId, facts: ListFacts): void {
     if (this.#ids.length === 0 && !this.#isNew) return;
@@ -59,10 +65,10 @@ export class Awaited {
     }
   }
 
-  /** Finds the list of an awaited member, or of one that has all its files. */
+  /** Finds a list that counts. */
   #findAwaited(): readonly [MemberId, ListFacts] | undefined {
-    return this.#lists.entries().find(([id, { compared = [] }]) =>
-      this.#isNew || [id, ...compared].some((one) => this.#ids.includes(one))
+    return this.#lists.entries().find(([id, { awaited, compared = [] }]) =>
+      this.#isNew || awaited?.length === 0 || [id, ...compared].some((one) => this.#ids.includes(one))
     );
   }
 }

@@ -107,13 +107,14 @@ export class Completeness {
 
   /** The facts for a member that begins to pull from this server. */
   factsFor(asker: MemberId): SourceFacts {
-    const { self, membership, missingNames, peers } = this.#parts;
+    const { self, awaited, membership, missingNames, peers } = this.#parts;
     const compared = membership.all.map(({ id }) => id)
       .filter((id) => id !== self && id !== asker && peers.of(id).isCompared);
     const facts = this.#lasting;
     return {
       ...(compared.length > 0 && { compared }),
       ...facts,
+      ...awaited.facts,
       ...(facts.lacks && { named: missingNames.saved.named }),
     };
   }

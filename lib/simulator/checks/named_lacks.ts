@@ -112,7 +112,7 @@ export class NamedLacks {
     if (message?.type === "PAGE" && message.next === undefined) account.start.hasList = true;
     if (isAwaited && message?.type === "PAGE" && list.request.sequence === message.sequence) {
       if (list.isWaiting === undefined) this.#noteMeeting(account, list);
-      list.isWaiting ??= message.awaited !== undefined;
+      list.isWaiting ??= (message.awaited ?? []).length > 0;
       list.records.push(...message.records);
       if (message.next === undefined && this.#hasSite(process)) {
         // A request for the due records continues the list.

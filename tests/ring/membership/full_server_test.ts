@@ -29,7 +29,7 @@ Deno.test("a server notes once that another one is full", () => {
   assertEquals(fullOnes(server), []);
   assertEquals(server.effectsOf("note").map(({ level, text }) => `${level} ${text}`), [
     `warning ${addressOf("B")} is full: it takes no new files until it has free disk space`,
-    `info ${addressOf("B")} is not full any more`,
+    `info ${addressOf("B")} takes new files again, as far as they fit`,
   ]);
 });
 

@@ -64,11 +64,18 @@ for (
   });
 }
 
-Deno.test("a member that was off, too, ends the wait only if it has the files of the awaited one", () => {
-  for (const [compared, expected] of [[[], "B"], [[idOf("B")], ""]] as const) {
+Deno.test("another member ends the wait only if it has the files of the awaited one, or waits for nobody", () => {
+  for (
+    const [facts, expected] of [
+      [{}, "B"],
+      [{ awaited: [idOf("A")] }, "B"],
+      [{ compared: [idOf("B")] }, ""],
+      [{ awaited: [] }, ""],
+    ] as const
+  ) {
     const server = bringBack(kill(returning(memberOf("B"), dead("C")), "B"), "C");
     server.hear({ type: "MISSED", ...envelope("C") });
-    assertEquals(awaitedOf(list(server, "C", { compared })), expected);
+    assertEquals(awaitedOf(list(server, "C", facts)), expected);
   }
 });
 

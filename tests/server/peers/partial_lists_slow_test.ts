@@ -9,7 +9,7 @@ import { eventually } from "../../support/eventually.ts";
 import { s3Client } from "../../web/s3/s3_client.ts";
 import { atPage, fill, visit } from "../access/site_ring.ts";
 import { ip, untilAlive } from "../ring.ts";
-import { checkIntervalMs, openClub, pictureOf, startSecond } from "../club.ts";
+import { checkIntervalMs, openClub, pictureOf, startSecond, untilOneIsRefused } from "../club.ts";
 
 const options = { server: { checkIntervalMs } };
 
@@ -19,7 +19,7 @@ async function leaveSmallAlone(owner: Owner): Promise<void> {
   await owner.run("backup ~/backup");
   await fill(owner, { "Pictures/film.mp4": "film".padEnd(600_000) });
   owner.address = (await startSecond(owner, { previous: owner.ring.server().address, bytesMax: 500_000 })).address;
-  await eventually(async () => (await owner.context().status()).completeness?.lacking === 1);
+  await untilOneIsRefused(owner);
   await owner.ring.server().stop();
   await owner.ring.server(1).stop();
   owner.save({ "second/due.private": undefined });
@@ -100,7 +100,7 @@ testAsOwner(
     });
     ring.servers.push(small);
     owner.address = small.address;
-    await eventually(async () => (await owner.context().status()).completeness?.lacking === 1);
+    await untilOneIsRefused(owner);
     await ring.server().stop();
     await complete.stop();
     owner.address = (await startSecond(owner, { previous: small.address })).address;

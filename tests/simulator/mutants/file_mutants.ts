@@ -189,8 +189,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "a page leaves tombstones out",
     file: "lib/ring/repair/repair.ts",
-    find: "sequence, records,",
-    replace: "sequence, records: records.filter((record) => record.deleted !== true),",
+    find: "reply({ records, ...(next",
+    replace: "reply({ records: records.filter((record) => record.deleted !== true), ...(next",
   },
   {
     name: "a server is alive after the first page",
@@ -250,8 +250,8 @@ export const fileMutants: readonly Mutant[] = [
   {
     name: "the pages of a server that may have missed writes are not marked as partial",
     file: "lib/ring/repair/repair.ts",
-    find: "...(isPartial ? { partial: true } : {}),",
-    replace: "",
+    find: "...page, ...partial",
+    replace: "...page",
   },
   {
     name: "a server that misses a write during a pull does not start over",
