@@ -103,7 +103,7 @@ Deno.test("statusLines() shows the progress of a joining server, or that its dis
   const full = "disk     full: this server accepts no files until there is disk space";
   assertEquals(statusLines({ ...status, readOnly: true })[2], full);
   const lacking = statusLines({ ...status, readOnly: true, compared: 256 });
-  assertEquals(lacking[2], `${full}, and some files of the ring are missing`);
+  assertEquals(lacking[2], `${full}, and does not have all files of the ring`);
   assertEquals(lacking[3]?.startsWith("files"), true);
 });
 

@@ -50,7 +50,7 @@ testBeside("a key makes a preview at another server, and publishes it", {
   async body(owner) {
     owner.logIn(await owner.addKey({ name: "ci", read: [], write: ["www/"] }));
     const { output } = await run(owner, "sync ~/site/ --preview");
-    await run(owner, /ring (publish \w+)/.exec(output)?.[1] ?? output, { changes: 0 });
+    await run(owner, /ring (publish \w+)/.exec(output)?.[1] ?? output);
     assertEquals(await statusesOf(owner, "/", "/film.mp4"), [200, 200]);
   },
 });

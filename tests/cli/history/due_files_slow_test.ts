@@ -215,7 +215,7 @@ testAsOwner("a due file is no copy, and no damaged file", async (owner) => {
   await leaveAlone(owner);
   const verified = await outputOf(owner, "verify");
   assertMatch(verified, /no damage/);
-  assertNotMatch(verified, /has lost|the same files\./);
+  assertNotMatch(verified, /has lost|the same files\.|All is well/);
   assertMatch(await outputOf(owner, `forget ${owner.ring.server().address} --yes`), /2 files are missing that only/);
-  assertNotMatch(await outputOf(owner, "verify"), /has lost|All is well/);
+  assertNotMatch(await outputOf(owner, "verify"), /has lost/);
 }, options);

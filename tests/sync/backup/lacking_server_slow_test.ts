@@ -11,6 +11,7 @@ import { readBackupList } from "../../../lib/sync/backup/backup_list.ts";
 import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
 import { exists } from "../../../lib/sync/folder/write_file.ts";
 import { Owner, testWithoutSite } from "../../cli/owner.ts";
+import { untilOneIsRefused } from "../../server/club.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ip, Ring, untilAlive } from "../../server/ring.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -94,7 +95,7 @@ async function assertRestored(owner: Owner, expected: Parameters<Owner["assertFi
 /** Lets a server with room for small files only join, and waits until it knows how many it lacks. */
 async function joinFull(owner: Owner, servers: Servers, previous: string): Promise<void> {
   await servers.start("full", { previous, bytesMax: 500 });
-  await eventually(async () => (await owner.context().status()).completeness?.lacking === 1);
+  await untilOneIsRefused(owner);
 }
 
 const large = "x".repeat(1000);
