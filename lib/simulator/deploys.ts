@@ -106,7 +106,8 @@ export function planDeploys(world: World, { hasPrivateFiles = false }: { readonl
     : [fault, ...faults, ...privateEvents, ...site.length > 0 ? [{ ...deploy, weight: 2 }] : []];
   world.fetchDelayMs = () =>
     world.now < until && random.chance(slowBodies.chance) ? random.integer(slowBodies.msMax) : 0;
-  for (let at = from; at < until; at += random.between(pauseMin, pauseMax)) {
+  const first = hasPrivateFiles ? planLateJoin(world) : from;
+  for (let at = first; at < until; at += random.between(pauseMin, pauseMax)) {
     world.schedule(at, () => {
       const [server, { name, run, isWrite }] = [random.pick(world.servers), random.weighted(drawn)];
       if (server === undefined) return;
@@ -130,6 +131,32 @@ export function planDeploys(world: World, { hasPrivateFiles = false }: { readonl
     for (const server of world.servers) server.disk.keepsReserve = false;
     for (const server of world.servers.filter(isDown)) server.start();
   });
+}
+
+/**
+ * Lets some rings begin with an order that chance seldom gives: the third server meets the second one only after the first
+ * one has died with a file that the second one lacks. Returns the time at which the other events begin.
+ */
+function planLateJoin(world: World): number {
+  const random = world.random.fork("late join");
+  const [holder, full, late] = world.servers;
+  if (holder === undefined || full === undefined || late === undefined || !random.chance(0.3)) return eventsMs.from;
+  const writeNotes = () => notes.forEach(() => writeNote({ world, server: holder, random }));
+  const steps = [
+    writeNotes,
+    () => late.process?.kill(),
+    () => fillOrFree({ world, server: full, random }),
+    writeNotes,
+    () => holder.process?.kill(),
+    () => isDown(late) && late.start(),
+  ];
+  for (const [index, step] of steps.entries()) {
+    world.schedule(eventsMs.from + index * eventsMs.pauseMax, () => {
+      world.disturb({ harms: true, stalls: true });
+      step();
+    });
+  }
+  return eventsMs.from + (steps.length + 2) * eventsMs.pauseMax;
 }
 
 function isDown({ isUp, disk }: Server): boolean {

@@ -349,17 +349,13 @@ export class Server {
     let client: RingClient | undefined;
     try {
       client = await connecting;
-      // The server has closed it as idle, while the history skipped time.
-      if (client.closed && connecting === known) {
-        forget();
-        return await this.ask(person, request);
-      }
       return await request(client);
     } catch (error) {
       if (!(error instanceof RingError)) throw error;
       // A download that breaks ends its connection.
       if (client?.closed) forget();
-      return undefined;
+      // The server may have closed it as idle, while the history skipped time.
+      return client?.closed && connecting === known ? await this.ask(person, request) : undefined;
     }
   }
 

@@ -138,7 +138,7 @@ testAsOwner("programs get 503 for exactly the replies that would confirm a lacki
 
 testAtSmallServer("a missing file whose body is on the disk is stored, and then listed", async (owner) => {
   await fill(owner, { "other/twin.txt": "twin".padEnd(30_000) });
-  await makeDue(owner, { "docs/a.txt": "twin" });
+  await makeDue(owner, { "more/b.txt": "b", "docs/a.txt": "twin" });
   await eventually(async () => (await atPage(owner, "PROPFIND /docs/", { headers: { Depth: "1" } })).status === 207);
   await assertStatuses(owner, [["HEAD /docs/a.txt", {}, 200]]);
 });

@@ -35,7 +35,7 @@ interface List {
   readonly begunAt: number;
   readonly records: FileRecord[];
   /** The records that the source has to know, if it can pass on their names. */
-  readonly passed: readonly FileRecord[];
+  readonly passed: FileRecord[];
   /** Whether the source has said that it waits for a member. */
   isWaiting?: boolean;
   /** The page that was asked for last, and when that request times out. */
@@ -121,6 +121,10 @@ export class NamedLacks {
       }
     }
     this.#noteEvents(account, { process, message, effects });
+    // A server that is alive beside only one other has had all pages of its last list.
+    if (list?.process === process && process.isAlive && account.others.some(({ id }) => id === list.source)) {
+      for (const record of list.passed.splice(0)) this.#note(account, record);
+    }
     // A search has found a file of the site that no list had: the server has missed a write, and lists the site again.
     const listsSiteAgain = effects.some((effect) => effect.type === "digest" && effect.range !== undefined);
     if (input.type === "looked" && listsSiteAgain) account.listed.clear();
@@ -140,7 +144,7 @@ export class NamedLacks {
   }
 
   /** The records that a member has to know, if it claims to know all names. */
-  #findPassed(id: MemberId): readonly FileRecord[] {
+  #findPassed(id: MemberId): FileRecord[] {
     const server = this.#world.servers.find(({ disk }) => disk.id === id);
     const process = server?.process;
     if (server === undefined || !process?.members.every((member) => process.knowsNamesAt(member.id))) return [];
@@ -178,7 +182,7 @@ export class NamedLacks {
       this.#world.previouslyDisturbedAt < begunAt;
     if (!isWhole || !this.#hasSite(process)) return;
     account.listed.set(source, process);
-    for (const record of [...records, ...list.passed]) if (this.#isPrivate(record)) this.#note(account, record);
+    for (const record of records.filter((record) => this.#isPrivate(record))) this.#note(account, record);
     assertCheck(
       list.isWaiting === true || !account.start?.live.includes(source) || process.completeness?.awaited === undefined,
       "needless",

@@ -60,3 +60,11 @@ testAsOwner("the dry run of a deploy gives a script all files that would lose th
   const { json } = await owner.run("sync ~/site/ --dry-run --json");
   assertEquals([json.opened].flat().sort(), names.map((name) => `www/${name}`).sort());
 });
+
+testAsOwner("a dry run foresees that a key may not delete a file that it cannot see", async (owner) => {
+  owner.save({ "a.txt": "a" });
+  await owner.run("put ~/a.txt --to other/");
+  owner.logIn(await owner.addKey({ name: "ci", read: [], write: ["own/"] }));
+  const exitOf = async (name: string) => (await owner.run(`delete ${name} --dry-run`)).exitCode;
+  assertEquals([await exitOf("other/a.txt"), await exitOf("other/none.txt"), await exitOf("own/none.txt")], [1, 1, 3]);
+});
