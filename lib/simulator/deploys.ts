@@ -94,7 +94,10 @@ export function forDeploys(drawn: Scenario, random: Random): Scenario {
 }
 
 /** Gives a world a site and its events, before its servers start. */
-export function planDeploys(world: World, { hasPrivateFiles = false }: { readonly hasPrivateFiles?: boolean }): void {
+export function planDeploys(
+  world: World,
+  { hasPrivateFiles = false, servers }: { readonly hasPrivateFiles?: boolean; readonly servers: number },
+): void {
   const random = world.random.fork("deploys");
   const { from, until, pauseMin, pauseMax } = eventsMs;
   const site = hasPrivateFiles && random.chance(0.5) ? [] : Object.keys(siteFiles);
@@ -106,7 +109,7 @@ export function planDeploys(world: World, { hasPrivateFiles = false }: { readonl
     : [fault, ...faults, ...privateEvents, ...site.length > 0 ? [{ ...deploy, weight: 2 }] : []];
   world.fetchDelayMs = () =>
     world.now < until && random.chance(slowBodies.chance) ? random.integer(slowBodies.msMax) : 0;
-  const first = hasPrivateFiles ? planLateJoin(world) : from;
+  const first = hasPrivateFiles && servers === 3 ? planLateJoin(world) : from;
   for (let at = first; at < until; at += random.between(pauseMin, pauseMax)) {
     world.schedule(at, () => {
       const [server, { name, run, isWrite }] = [random.pick(world.servers), random.weighted(drawn)];
@@ -139,24 +142,25 @@ export function planDeploys(world: World, { hasPrivateFiles = false }: { readonl
  */
 function planLateJoin(world: World): number {
   const random = world.random.fork("late join");
-  const [holder, full, late] = world.servers;
-  if (holder === undefined || full === undefined || late === undefined || !random.chance(0.3)) return eventsMs.from;
-  const writeNotes = () => notes.forEach(() => writeNote({ world, server: holder, random }));
-  const steps = [
-    writeNotes,
-    () => late.process?.kill(),
-    () => fillOrFree({ world, server: full, random }),
-    writeNotes,
-    () => holder.process?.kill(),
-    () => isDown(late) && late.start(),
+  if (!random.chance(0.3)) return eventsMs.from;
+  const [holder, full, late] = [0, 1, 2];
+  const writeNotes = (context: Context) => notes.forEach(() => writeNote(context));
+  const steps: readonly (readonly [number, Event["run"]])[] = [
+    [holder, writeNotes],
+    [late, ({ server }) => server.process?.kill()],
+    [full, fillOrFree],
+    [holder, writeNotes],
+    [holder, ({ server }) => server.process?.kill()],
+    [late, ({ server }) => isDown(server) && server.start()],
   ];
-  for (const [index, step] of steps.entries()) {
-    world.schedule(eventsMs.from + index * eventsMs.pauseMax, () => {
+  for (const [step, [index, run]] of steps.entries()) {
+    world.schedule(eventsMs.from + step * eventsMs.pauseMax, () => {
+      const server = world.servers[index];
       world.disturb({ harms: true, stalls: true });
-      step();
+      if (server !== undefined) run({ world, server, random });
     });
   }
-  return eventsMs.from + (steps.length + 2) * eventsMs.pauseMax;
+  return eventsMs.from + (steps.length + 1) * eventsMs.pauseMax;
 }
 
 function isDown({ isUp, disk }: Server): boolean {

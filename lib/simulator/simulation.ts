@@ -170,7 +170,7 @@ export function prepare(seed: number, given: SimulationOptions = {}): Stage {
     planOldDisk({ world, random: world.random.fork("old disk"), until: scenario.until });
   }
   if (options.hasSite) planSite(world, scenario);
-  if (options.hasDeploys) planDeploys(world, options);
+  if (options.hasDeploys) planDeploys(world, { ...options, servers: scenario.servers });
   if (hasChanges) startChanges(world, { until: scenario.until, hasPacks });
   if (hasLocks) startLocks(world, { until: Math.min(scenario.until, lockingMs) });
   else if (hasContest) startContest(world, { items: contested, until: scenario.until, hasLosers });
