@@ -10,7 +10,7 @@ import { isForVisitors } from "../../protocol/internal_files/visited_folder.ts";
 import { commandKindOf, restoredFolderOf, undoneBy } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove, quoteFolder } from "../../protocol/records/name.ts";
-import { deployDepthIn, deployDepthOf, type Origin, originOf } from "../../protocol/records/origin.ts";
+import { deployDepthIn, deployDepthOf, type Origin, originOf, putByOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { haveSameContent } from "../versions/past_steps.ts";
@@ -98,6 +98,8 @@ export class SiteDeploys {
     let deletion: FileRecord | undefined;
     for await (const writes of this.#log.fileWritesOf(command)) {
       for (const write of writes) {
+        // A program may call its command `sync …`, too.
+        if (!write.deleted && putByOf(write) !== "sync") continue;
         const depth = deployDepthOf(write) ?? deployDepthIn(command);
         if (depth !== undefined) return folderAt(write.name, depth);
         deletion ??= write;
