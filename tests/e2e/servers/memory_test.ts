@@ -58,7 +58,7 @@ testOnMachine(
 );
 
 testOnMachine(
-  `a server with ${memoryMiB} MB knows ${privateDueMax} missing files by name, counts more, and fetches all`,
+  `a server with ${memoryMiB} MB knows ${privateDueMax} missing files by name, notices more, and fetches all`,
   async (machine) => {
     const startHome = () => machine.startServer(["--data", "home", "--port", "4043"]);
     let home = await startHome();
@@ -86,11 +86,11 @@ testOnMachine(
     home = await startHome();
     await putPhotos(machine, { folder: "2026", count: 10_000 });
     await home.stop("SIGKILL");
-    await until("only a count", ({ isPartial }) => isPartial === true);
+    await until("unknown names", ({ isPartial }) => isPartial === true);
     await stopMeasured(small, "past the bound");
 
     home = await startHome();
-    small = await startSmall();
+    small = await startSmall("--no-max-bytes");
     await until("all files", ({ files }) => files === privateDueMax + 10_000);
     await stopMeasured(small, "while it catches up");
   },
