@@ -15,9 +15,10 @@ interface Decisions {
   readonly isDismissed: (id: string) => boolean;
 }
 
-/** The IDs under which `ring forget` notes that the files of a member are given up. */
-export function idsForGivingUp(id: MemberId, { onlyAt = [] }: Lacks): string[] {
-  return [...onlyAt.filter((holder) => holder.id === id).map(idOfAbsence), idOfForgotten([id])];
+/** The ID under which `ring forget` notes that the files of a member are given up. If possible, it holds for one absence. */
+export function idForGivingUp(id: MemberId, { onlyAt = [] }: Lacks): string {
+  const holder = onlyAt.find((holder) => holder.id === id);
+  return holder === undefined ? idOfForgotten([id]) : idOfAbsence(holder);
 }
 
 /** Whether the files of all members in `onlyAt` are given up. */

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import type { ListedMirror } from "../../lib/protocol/internal_files/mirror_list.ts";
 import type { Health } from "../../lib/protocol/requests.ts";
-import { areAllGivenUp, idsForGivingUp } from "../../lib/status/given_up.ts";
+import { areAllGivenUp, idForGivingUp } from "../../lib/status/given_up.ts";
 import { incompleteBackupText } from "../../lib/status/missing_files.ts";
 import { describeState } from "../../lib/status/state.ts";
 import { type Difference, healthWith, memberOf } from "./seen_servers.ts";
@@ -89,7 +89,7 @@ Deno.test("a dismissal silences the files of a forgotten server, and the notes o
   const silenced = (other: string) => other === id;
   assertEquals(healthWith({ a: small }, { isDismissed: silenced }).dismissed, 1);
   assert(!areAllGivenUp(lacks, { members, isDismissed: silenced }));
-  const isDismissed = (other: string) => idsForGivingUp("b", lacks).includes(other);
+  const isDismissed = (other: string) => other === idForGivingUp("b", lacks);
   assert(areAllGivenUp(lacks, { members, isDismissed }));
   const { problems, dismissed, copies } = healthWith({ a: small }, { isDismissed });
   assertEquals([problems, dismissed, copies], [[], 0, 1]);
@@ -97,10 +97,19 @@ Deno.test("a dismissal silences the files of a forgotten server, and the notes o
 });
 
 Deno.test("the IDs that give files up are those of release 1.4.0", () => {
-  assertEquals(idsForGivingUp("b", lacksOf("b")), ["89e86cb2", "7857b7cf"]);
-  const isDismissed = (id: string) => ["3097433d", ...idsForGivingUp("d", lacksOf("d"))].includes(id);
+  assertEquals([lacksOf("b"), { uncompared: ["b"] }].map((lacks) => idForGivingUp("b", lacks)), [
+    "89e86cb2",
+    "7857b7cf",
+  ]);
+  const isDismissed = (id: string) => ["3097433d", idForGivingUp("d", lacksOf("d"))].includes(id);
   assert(areAllGivenUp(lacksOf("b", "c"), { members: [], isDismissed }));
   assert(areAllGivenUp(lacksOf("b", "c", "d"), { members: [], isDismissed }));
+});
+
+Deno.test("giving files up does not hold for a later absence of the same server", () => {
+  const lacks = lacksOf("b");
+  const later = { ...lacks, onlyAt: [{ id: "b", incarnation: 99, files: 1 }] };
+  assert(!areAllGivenUp(later, { members: [], isDismissed: (id) => id === idForGivingUp("b", lacks) }));
 });
 
 Deno.test("the advice for a full server fits its quota, and blames no small protected file", () => {

@@ -6,7 +6,7 @@ import type { StatusAnswer } from "../../protocol/requests.ts";
 import { isLive, type MemberId } from "../../ring/membership/member.ts";
 import { countText } from "../../runtime/counts.ts";
 import { isIdMeant, isMeant } from "../../server/peers/gone_member.ts";
-import { findForgotten, idsForGivingUp } from "../../status/given_up.ts";
+import { findForgotten, idForGivingUp } from "../../status/given_up.ts";
 import { findMissingAt, type MissingFiles } from "../../status/missing_files.ts";
 import { assertConsent } from "../../sync/consent.ts";
 import type { CommandContext, JsonFields } from "../context.ts";
@@ -20,8 +20,8 @@ export interface Loss {
   /** Whether an earlier command has forgotten that server. */
   readonly isForgotten: boolean;
   readonly missing: MissingFiles;
-  /** The IDs of the notes that give the files up. */
-  readonly notes: readonly string[];
+  /** The ID of the note that gives the files up. */
+  readonly note: string;
   /** The folders of restic's repositories that may have some of the files. */
   readonly repositories: readonly string[];
 }
@@ -77,7 +77,7 @@ async function findLoss(
   const missing = findMissingAt(status, { holder: id, isDismissed: await readDismissals(client) });
   if (missing === undefined || status.completeness === undefined) return undefined;
   const repositories = await unlessFailed(findRepositories(client, missing)) ?? [];
-  return { id, isForgotten, missing, notes: idsForGivingUp(id, status.completeness), repositories };
+  return { id, isForgotten, missing, note: idForGivingUp(id, status.completeness), repositories };
 }
 
 /** The repositories with a missing pack; or all, if the names of the missing files are not known. */
@@ -92,9 +92,9 @@ async function findRepositories(client: RingClient, { hasUnknown }: MissingFiles
 
 /** Gives up the files of a forgotten server. Returns the fields for `--json`. */
 export async function giveUp(context: CommandContext, loss: Loss): Promise<JsonFields> {
-  const { id, missing: { count, hasUnknown }, notes, repositories } = loss;
+  const { id, missing: { count, hasUnknown }, note, repositories } = loss;
   try {
-    for (const note of notes) await context.ask((client) => storeDismissal(client, note));
+    await context.ask((client) => storeDismissal(client, note));
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
     const advice = `Remove the cause, and run \`ring forget ${id.slice(0, 8)}\` again`;
