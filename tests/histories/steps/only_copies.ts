@@ -7,6 +7,7 @@
  *
  * Only `ring forget` gives photos up. A dismissal changes no answer, and neither does a request that only forgets.
  */
+import { hash } from "node:crypto";
 import { ifFound } from "../../../lib/storage/system/data_directory.ts";
 import type { Actor, Result } from "../actor.ts";
 import { hurry, passTime } from "../clock.ts";
@@ -41,6 +42,8 @@ const events = {
   remove: { weight: 1, run: (album) => album.remove() },
   /** The first server gets photos while the second is off, and leaves. The second returns, and forgets it. */
   unseen: { weight: 1, run: (album) => album.loseUnseen() },
+  /** A backup program stores a pack that only the first server has, and goes on at the second. */
+  pack: { weight: 1, run: (album) => album.missPack() },
   dismiss: { weight: 1, run: (album) => album.dismiss() },
 } satisfies Record<string, { weight: number; run: (album: Album) => Promise<void> }>;
 
@@ -196,9 +199,36 @@ class Album implements Disposable {
     await this.#first.stop();
     await this.#second.start();
     await passTime(pausesMs.retry);
+    await this.#checkLoneStart();
     const forgotten = await this.#run(this.#second, ["forget", this.#first.address]);
     for (const { command, neededYes } of [left, forgotten]) {
       if (!neededYes) this.findings.silentLeaves.push(`ring ${command} needs no --yes, and photos have one copy`);
+    }
+  }
+
+  /** The repository has to refuse a snapshot, but no lock. Other repositories are not affected. */
+  async missPack(): Promise<void> {
+    if (!this.#first.isRunning || this.#room > 4) return;
+    this.isOver = true;
+    const pack = "pack".padEnd(2 * this.#room * photoBytes);
+    await put(this.#first, { [`one/data/00/${hash("sha256", pack, "hex")}`]: pack });
+    await passTime(pausesMs.compare);
+    await this.#first.stop({ isKilled: true });
+    this.#stall?.endFetches();
+    await passTime(pausesMs.compare);
+    for (const [folder, right] of [["one/snapshots/", 503], ["one/locks/", 201], ["two/snapshots/", 201]] as const) {
+      const request = { method: "PUT", path: folder + hash("sha256", folder, "hex"), body: folder };
+      const { status } = await hurry("a write ends", this.#second.send(this.#second.owner, request));
+      if (status !== right) this.findings.partialLists.push(`beside a missing pack, ${folder} answers ${status}`);
+    }
+  }
+
+  /** The second server has started alone, after the first one has outlived it. Only lists may fail. */
+  async #checkLoneStart(): Promise<void> {
+    for (const [way, { list, read }] of Object.entries(waysAt(this.#second))) {
+      const answers = [await hurry("a list ends", list()), await hurry("a read ends", read("photos/0.jpg"))];
+      const statuses = answers.map(({ status }) => status).join();
+      if (statuses !== "503,200") this.findings.partialLists.push(`after a lone start, ${way} answers ${statuses}`);
     }
   }
 
