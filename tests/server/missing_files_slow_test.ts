@@ -6,7 +6,7 @@ import { type Owner, testAsOwner, testWithoutSite } from "../cli/owner.ts";
 import { eventually } from "../support/eventually.ts";
 import { s3Client } from "../web/s3/s3_client.ts";
 import { atPage, fill, visit } from "./access/site_ring.ts";
-import { checkIntervalMs, leaveSmallAloneAfter, openClub, startSecond, untilAlone, withoutBodies } from "./club.ts";
+import { checkIntervalMs, leaveSmallAloneAfter, openClub, startSecond, untilAlone } from "./club.ts";
 import { ip, untilAlive } from "./ring.ts";
 
 const options = { server: { checkIntervalMs } };
@@ -77,8 +77,6 @@ testAsOwner("a server that joins a full one learns the missing names, and lists 
   await fill(owner, { "Notes/plan.txt": "old" });
   await leaveSmallAloneAfter(owner, () => fill(owner, { "Notes/plan.txt": large("new") }));
   const { ring, secret } = owner;
-  // The body that has passed the small server may still be on its disk.
-  using _ = withoutBodies(/plan/);
   const usual = { ip, port: 0, checkIntervalMs, web: { ip, port: 0 }, ...(secret && { secret }) };
   const joined = await startServer({ ...usual, previous: ring.server(1).address });
   ring.servers.push(joined);
@@ -144,4 +142,11 @@ testAsOwner("the files that a small server has staged of a large upload outlast 
     for (const name of names) gets.push(await statusOf(owner, `GET /${name}`));
     return heads.includes(200) && heads.includes(503) && heads.join() === gets.join();
   });
+}, options);
+
+testWithoutSite("a server keeps no body of a file that its quota has refused", async (owner) => {
+  owner.save({ "film.mp4": large("film") });
+  await leaveSmallAloneAfter(owner, () => owner.run("put ~/film.mp4"));
+  const headers = { Authorization: `Bearer ${owner.secret?.reveal()}` };
+  await eventually(async () => (await visit(owner.ring.server(1), { target: "/film.mp4", headers })).status === 503);
 }, options);

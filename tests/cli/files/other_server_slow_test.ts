@@ -50,8 +50,7 @@ testBeside("a key makes a preview at another server, and publishes it", {
   async body(owner) {
     owner.logIn(await owner.addKey({ name: "ci", read: [], write: ["www/"] }));
     const { output } = await run(owner, "sync ~/site/ --preview");
-    // The small server publishes the preview itself while the body that has passed it is still on its disk.
-    assertEquals((await owner.run(/ring (publish \w+)/.exec(output)?.[1] ?? output)).exitCode, 0);
+    await run(owner, /ring (publish \w+)/.exec(output)?.[1] ?? output);
     assertEquals(await statusesOf(owner, "/", "/film.mp4"), [200, 200]);
   },
 });

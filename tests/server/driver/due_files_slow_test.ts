@@ -1,5 +1,5 @@
 /** A server that lacks a part of the site: what it tells load balancers and the owner, and how the lack ends. */
-import { assert, assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
 import { dueBodyBytesMax, DueSpace } from "../../../lib/storage/disk/due_space.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
@@ -216,8 +216,7 @@ testAsOwner("a required copy may use the reserve", async (owner) => {
   await owner.ring.server().stop();
   owner.address = second.address;
   await fill(owner, { "Pictures/only.jpg": pictureOf("only") });
-  // The body of the spare photo may still be on the disk. Then that file is stored, too.
-  assert((await filesAt(second, owner) ?? 0) > files);
+  assertEquals(await filesAt(second, owner), files + 1);
 }, options);
 
 testAsOwner("with --min-copies 2, the reserve holds nothing back in a ring of two", async (owner) => {

@@ -26,6 +26,7 @@ import type { Address } from "../../../ring/address.ts";
 import { emptySha256, type FileRecord } from "../../../ring/file_record.ts";
 import type { Member, MemberId } from "../../../ring/membership/member.ts";
 import { BoundedMap } from "../../../runtime/bounded_map.ts";
+import { internalErrors } from "../../../runtime/internal_errors.ts";
 import { logger } from "../../../runtime/log.ts";
 import type { Refusals } from "../../../status/traffic/activity.ts";
 import type { StagedNeed } from "../../../storage/space/staged_need.ts";
@@ -122,6 +123,8 @@ export class BodyTransfers {
   readonly #ended = new BoundedMap<string, true>(endedMax);
   /** The uploads that had not begun in time, and whose bodies this server fetches or has fetched. */
   readonly #overtaken = new BoundedMap<string, true>(endedMax);
+  /** The last records that were refused before their bodies had arrived, by the hashes of these. */
+  readonly #refused = new BoundedMap<string, FileRecord>(endedMax);
   /** For records that have arrived before their uploads: each resolves when the upload begins. */
   readonly #awaitedUploads = new Map<string, PromiseWithResolvers<void>>();
   #count = 0;
@@ -245,7 +248,15 @@ export class BodyTransfers {
       this.#ended.set(name, true);
     };
     received.then(end, end);
+    if (upload.visited.length > 0) received.then(({ sha256 }) => this.#discardIfRefused(sha256), () => {});
     return received;
+  }
+
+  #discardIfRefused(sha256: string): void {
+    const record = this.#refused.get(sha256);
+    if (record === undefined) return;
+    this.#refused.delete(sha256);
+    internalErrors.contain("discard a body", () => this.#options.store.discardBody(record));
   }
 
   /**
@@ -274,16 +285,11 @@ export class BodyTransfers {
     return outcome;
   }
 
-  /** Deletes the body that was sent ahead of a refused record. One that still arrives is passed on first. */
+  /** Deletes the body that was sent ahead of a refused record. One that arrives later is passed on first. */
   discard(record: FileRecord): void {
     const { store } = this.#options;
-    store.discardBody(record);
-    for (const { upload, received } of this.#arrivals.values()) {
-      if (upload.visited.length === 0 || upload.size !== record.size) continue;
-      received.then(({ sha256 }) => sha256 === record.sha256 && store.discardBody(record)).catch((error) => {
-        log.debug(() => `cannot discard a body: ${String(error)}`);
-      });
-    }
+    if (store.hasBody(record.sha256)) store.discardBody(record);
+    else this.#refused.set(record.sha256, record);
   }
 
   /** Opens a body at another server, to read it from there; `undefined` if that is not possible. */

@@ -298,10 +298,10 @@ Deno.test({
     const discarded: boolean[] = [];
     started.store.discardBody = ({ sha256 }) => void discarded.push(started.store.hasBody(sha256));
     const { promise: half, resolve: goOn } = Promise.withResolvers<void>();
-    const received = started.transfers.receive(inHalves(half), { name: "one", size: large.length, visited: [creator] });
     started.transfers.discard(record);
+    const received = started.transfers.receive(inHalves(half), { name: "one", size: large.length, visited: [creator] });
     goOn();
     await received;
-    assertEquals(discarded, [false, true]);
+    assertEquals(discarded, [true]);
   },
 });
