@@ -17,6 +17,7 @@ import {
 } from "@logtape/logtape";
 import { sendClientLog } from "./client_log.ts";
 import { internalErrors } from "./internal_errors.ts";
+import { LogLimit } from "./log_limit.ts";
 
 /** How logs are written: a line of text each, or a JSON object on a line each. */
 export const logFormats = ["text", "json"] as const;
@@ -117,6 +118,17 @@ export function logger(category: string): Logger {
     warn: (message) => inner.warn((log) => log`${textOf(message)}`),
     error: (message) => inner.error((log) => log`${textOf(message)}`),
   };
+}
+
+/**
+ * A logger for events that strangers can cause at will. Its lines above the level debug share one {@linkcode LogLimit}.
+ */
+export function limitedLogger(category: string): Logger {
+  const [log, limit] = [logger(category), new LogLimit()];
+  const limited = (write: (message: LogMessage) => void) => (message: LogMessage) => {
+    if (limit.admit()) write(textOf(message) + limit.takeNote());
+  };
+  return { debug: log.debug, info: limited(log.info), warn: limited(log.warn), error: limited(log.error) };
 }
 
 /** A log record as one JSON object: `time` (RFC 3339), `level`, `category`, `message`, and its fields. */

@@ -1,5 +1,21 @@
 import { assert, assertEquals } from "@std/assert";
-import { configureLog, formatJson, logger } from "../../lib/runtime/log.ts";
+import { configureLog, formatJson, limitedLogger, logger } from "../../lib/runtime/log.ts";
+import { TestClock } from "../support/test_clock.ts";
+
+Deno.test("a limited logger writes 20 lines at once, then one a minute, and counts the others", () => {
+  using clock = new TestClock();
+  const log = limitedLogger("test");
+  const flood = () =>
+    recordErrors(() => {
+      configureLog({ verbose: false, format: "json" });
+      for (let count = 0; count < 100; count++) log.warn("Cannot do this");
+    }).map((line) => JSON.parse(line).message);
+  assertEquals(flood(), Array(20).fill("Cannot do this"));
+  clock.advance(60_000);
+  assertEquals(flood(), ["Cannot do this (and 80 times before, not logged)"]);
+  clock.advance(24 * 3_600_000);
+  assertEquals(flood().length, 20);
+});
 
 Deno.test("a message below the log level is never formatted", () => {
   configureLog({ verbose: false, format: "text" });

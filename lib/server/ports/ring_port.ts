@@ -13,10 +13,15 @@ import { Route, stallMs } from "../../protocol/wire/stall.ts";
 import { formatAddress, localAddressOf, parseAddress, portDefault } from "../../ring/address.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { messageOf } from "../../runtime/errors.ts";
-import { logger } from "../../runtime/log.ts";
+import { internalErrors } from "../../runtime/internal_errors.ts";
+import { limitedLogger, logger } from "../../runtime/log.ts";
+import { LogLimit } from "../../runtime/log_limit.ts";
 import { refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import { every } from "../../runtime/shared_timer.ts";
+import { Turns } from "../../runtime/turn.ts";
 import { type Admission, shortageWarning } from "../../status/traffic/admission.ts";
+import { isTooManyOpenFiles } from "../../storage/system/disk_error.ts";
+import { reportAcceptError } from "../../web/http/accept_error.ts";
 import type { BegunConnection } from "../../web/http/stream_socket.ts";
 import { ServerError, type ServerOptions } from "../options.ts";
 import { Session, type SessionOptions } from "./session.ts";
@@ -25,7 +30,7 @@ import { TlsAcceptor, type TlsOptions } from "./tls_acceptor.ts";
 /** How many ports after the default one are tried. */
 const portsTriedMax = 1000;
 
-/** How long to wait after a connection could not be accepted, in milliseconds. */
+/** How long the port pauses if the process has too many open files, in milliseconds. */
 const acceptPauseMs = 100;
 
 /** How often silent connections are looked for, in milliseconds. */
@@ -40,10 +45,11 @@ const noteIntervalMs = 60_000;
 /** The same as long as the reason stays the same. */
 const repeatIntervalMs = 3_600_000;
 
-/** How many hosts are remembered. At this limit, other hosts are only counted. */
+/** How many hosts are remembered. */
 const hostsMax = 1000;
 
 const log = logger("server");
+const shortageLog = limitedLogger("server");
 
 /** Dependencies and settings of {@linkcode RingPort}. */
 export interface RingPortOptions {
@@ -55,7 +61,7 @@ export interface RingPortOptions {
   readonly offerHttp?: (connection: BegunConnection) => boolean;
   /** The settings of the sessions that begin now. */
   readonly session: () => Omit<SessionOptions, "connection" | "remote" | "route" | "tlsAcceptor">;
-  /** Called when a connection cannot be accepted, as the process may have too many open files. */
+  /** Called when a connection cannot be accepted because the process has too many open files. */
   readonly onShortage: () => void;
 }
 
@@ -99,26 +105,39 @@ export class RingPort {
   }
 
   async #acceptAll(): Promise<void> {
+    const turns = new Turns();
     while (true) {
+      let conn: Deno.TcpConn;
       try {
-        this.accept(await this.#options.listener.accept());
+        conn = await this.#options.listener.accept();
       } catch (error) {
-        if (error instanceof Deno.errors.BadResource || error instanceof Deno.errors.Interrupted) {
-          return;
-        }
-        // There are too many open files, or a connection was reset before it was accepted. Both are temporary.
-        log.warn(() =>
-          `Cannot accept a connection: ${messageOf(error)}. This is usually temporary, and the server keeps listening`
-        );
-        if (!this.#reduceConnections()) {
-          await delay(acceptPauseMs);
-        }
+        if (error instanceof Deno.errors.BadResource || error instanceof Deno.errors.Interrupted) return;
+        reportAcceptError(error);
+        if (isTooManyOpenFiles(error) && !this.#reduceConnections()) await delay(acceptPauseMs);
+        // An error that repeats at once must not block the event loop.
+        await turns.share();
+        continue;
       }
+      this.accept(conn);
     }
   }
 
-  /** Serves a connection: one that the port has accepted, or that a hidden server has opened because it was called. */
+  /**
+   * Serves a connection: one that the port has accepted, or that a hidden server has opened because it was called.
+   * Never throws.
+   */
   accept(conn: Deno.TcpConn): void {
+    try {
+      // Some systems refuse this for a connection that was reset.
+      conn.setNoDelay(true);
+    } catch (error) {
+      log.debug(() => `Cannot use a new connection: ${messageOf(error)}`);
+      return conn.close();
+    }
+    internalErrors.contain("serve a connection", () => this.#serve(conn));
+  }
+
+  #serve(conn: Deno.TcpConn): void {
     const [{ admission }, common] = [this.#options, this.#options.session()];
     const { hostname: host, port } = conn.remoteAddr;
     const tls = this.#options.tls();
@@ -131,7 +150,6 @@ export class RingPort {
       // If connections are encrypted, sends no error: the plain frame would look as if this server did not use TLS.
       return tls === undefined ? refuseConnection(conn) : conn.close();
     }
-    conn.setNoDelay(true);
     const offerHttp = (begun: Uint8Array) =>
       this.#options.offerHttp?.({ stream: conn, begun, remote: conn.remoteAddr }) ?? false;
     const offerTicket = (ticket: Ticket, rest: Uint8Array) =>
@@ -184,7 +202,7 @@ export class RingPort {
     const { size } = this.#sessions;
     const limit = admission.noteShortage();
     if (limit !== undefined) {
-      log.warn(shortageWarning(`${size} connections to the ring's port`, limit));
+      shortageLog.warn(shortageWarning(`${size} connections to the ring's port`, limit));
     }
     onShortage();
     let hasClosed = false;
@@ -265,31 +283,24 @@ interface NotedHost {
 
 /**
  * Logs the hosts that did not prove to belong to the ring, or sent no valid message. A host that connects often does
- * not fill the log: the same reason is logged once an hour, and another one after a minute.
+ * not fill the log: the same reason is logged once an hour, and another one after a minute. Many hosts together do
+ * not fill it either (`LogLimit`).
  */
 export class RefusedHostLog {
-  /** The oldest come first. */
-  readonly #hosts = new Map<string, NotedHost>();
-  #notLogged = 0;
+  readonly #hosts = new BoundedMap<string, NotedHost>(hostsMax);
+  readonly #limit = new LogLimit();
 
   /** Logs that a host was refused, and why; or only counts it. */
   reportRefused(address: string, text: string, now = performance.now()): void {
     const remote = localAddressOf(address);
     const host = parseAddress(remote)?.host ?? remote;
-    this.#forget(now);
     const noted = this.#hosts.get(host);
-    const isNews = noted === undefined
-      ? this.#hosts.size < hostsMax
-      : noted.text !== text && now - noted.notedAt >= noteIntervalMs;
-    if (!isNews) {
-      this.#notLogged++;
-      return;
-    }
-    this.#hosts.delete(host);
+    const isRepeated = noted !== undefined &&
+      now - noted.notedAt < (noted.text === text ? repeatIntervalMs : noteIntervalMs);
+    if (isRepeated) return this.#limit.leaveOut();
+    if (!this.#limit.admit(now)) return;
     this.#hosts.set(host, { notedAt: now, text, isAccepted: false });
-    const others = this.#notLogged === 0 ? "" : ` (and ${this.#notLogged} times before, not logged)`;
-    this.#notLogged = 0;
-    log.warn(() => `Refused ${remote}: ${text}${others}`);
+    log.warn(`Refused ${remote}: ${text}${this.#limit.takeNote()}`);
   }
 
   /** Notes that a host has proved to belong to the ring. If its refusal was logged, logs this, too. */
@@ -298,14 +309,5 @@ export class RefusedHostLog {
     if (noted === undefined || noted.isAccepted) return;
     noted.isAccepted = true;
     log.info(`Accepted ${remote}, which was refused before`);
-  }
-
-  /** Forgets the hosts that may be logged again, and earlier if there are too many. */
-  #forget(now: number): void {
-    for (const [host, { notedAt }] of this.#hosts) {
-      const keepMs = this.#hosts.size < hostsMax ? repeatIntervalMs : noteIntervalMs;
-      if (now - notedAt < keepMs) return;
-      this.#hosts.delete(host);
-    }
   }
 }

@@ -8,7 +8,7 @@
  * for them, lines are left out.
  */
 import type { IncomingHttpHeaders } from "node:http";
-import { logger } from "../../runtime/log.ts";
+import { limitedLogger } from "../../runtime/log.ts";
 import { writeAll } from "../../runtime/write_all.ts";
 import { withoutQuery } from "./url_secrets.ts";
 
@@ -43,7 +43,7 @@ const unsafe = /[^ !#-[\]-~]/g;
 const unsafeInUser = /[^!#-Z^-~]/gu;
 
 const encoder = new TextEncoder();
-const log = logger("http");
+const log = limitedLogger("http");
 
 /** The users of requests, by their header fields, which all readers of requests pass on to the log. */
 const users = new WeakMap<IncomingHttpHeaders, string>();

@@ -14,7 +14,7 @@
 import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { messageOf } from "../../runtime/errors.ts";
-import { logger } from "../../runtime/log.ts";
+import { limitedLogger } from "../../runtime/log.ts";
 import { connectTcp } from "../../protocol/wire/opening.ts";
 import { refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import { every } from "../../runtime/shared_timer.ts";
@@ -31,7 +31,10 @@ const doubtWaitMs = 250;
 /** The interval in which these times are measured, in milliseconds. */
 const stepMs = 25;
 
-const log = logger("http");
+/** A process that cannot open so many more files has too many. */
+const spareFilesMin = 16;
+
+const log = limitedLogger("http");
 
 /** Dependencies and settings of {@linkcode ListenerCheck}. */
 export interface ListenerCheckOptions {
@@ -190,8 +193,8 @@ export class ListenerCheck {
     const { server, onShortage } = this.#options;
     const { address: host, port } = this.#address;
     log.warn("The web server had stopped accepting connections; it listens again. Nothing needs to be done");
-    // The socket may have been closed because the address was gone.
-    if (!this.#isAddressGone) onShortage();
+    // The cause can also be a firewall, an address that was gone, or a shortage that has ended.
+    if (lacksFiles(host)) onShortage();
     if (server.listening) server.close();
     server.listen({ host, port });
   }
@@ -219,6 +222,18 @@ function whenAwakeFor(milliseconds: number, act: () => void): Disposable {
 /** Whether to check after so many looks without a client: after 1, 2, 4, 8, 16 and 32, and then after every 32. */
 function isCheckDue(looks: number): boolean {
   return quietLooksMax % looks === 0 || looks % quietLooksMax === 0;
+}
+
+/** Whether the process has too many open files. It opens some sockets at its address `ip` to find out. */
+function lacksFiles(ip: string): boolean {
+  using sockets = new DisposableStack();
+  try {
+    refuseHostWithoutPrompt(ip, 0);
+    for (let count = 0; count < spareFilesMin; count++) sockets.use(Deno.listen({ hostname: ip, port: 0 }));
+    return false;
+  } catch (error) {
+    return isTooManyOpenFiles(error);
+  }
 }
 
 /** Whether this machine has an IP address: only then can a socket be bound to it. */

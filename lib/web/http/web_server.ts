@@ -13,13 +13,14 @@ import type { ReplyFields } from "../../files/problem.ts";
 import { isPlainBuild, refuseHostWithoutPrompt } from "../../runtime/permissions.ts";
 import { Traffic } from "../../status/traffic/activity.ts";
 import { Admission, shortageWarning } from "../../status/traffic/admission.ts";
-import { logger } from "../../runtime/log.ts";
+import { limitedLogger } from "../../runtime/log.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import { every } from "../../runtime/shared_timer.ts";
 import { expectVisitor, forgetVisitors } from "../../runtime/turn.ts";
 import { muteAbortWarning } from "../http2/abort_warning.ts";
 import { Budget, type Http2Limits } from "../http2/budget.ts";
 import { Http2Connection } from "../http2/connection.ts";
+import { reportAcceptError } from "./accept_error.ts";
 import type { AccessLog } from "./access_log.ts";
 import { isHttp2, openClientSocket } from "./client_socket.ts";
 import {
@@ -77,7 +78,7 @@ const serverOptions: ServerOptions = {
 /** Keeps each certificate parsed, so that a handshake does not parse it again. */
 const secureContexts = new WeakMap<Credentials, SecureContext>();
 
-const log = logger("http");
+const log = limitedLogger("http");
 
 /** Where and how to listen. */
 export interface WebListenOptions extends Partial<IdleLimits> {
@@ -192,7 +193,7 @@ export class WebServer {
     });
     this.#stopChecks = every(checkIntervalMs, () => this.#checkConnections());
     listenForRequests(server, this.#connections);
-    server.on("error", (error) => log.warn(() => `Cannot accept connections: ${error.message}`));
+    server.on("error", reportAcceptError);
   }
 
   /**

@@ -4,6 +4,7 @@ import type { Server } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import { connectTcp } from "../../../lib/protocol/wire/opening.ts";
 import { ListenerCheck } from "../../../lib/web/http/listener_check.ts";
+import { replaceMethod } from "../../server/double.ts";
 import { eventually } from "../../support/eventually.ts";
 import { needs } from "../../support/permission.ts";
 
@@ -53,10 +54,31 @@ class DeafServer extends EventEmitter implements Disposable {
 }
 
 Deno.test({
-  name: "ListenerCheck listens again when no connection is accepted, even if the queue is full",
+  name: "ListenerCheck listens again when no connection is accepted, even if the queue is full, and lowers no limit",
   ...needs("net"),
   fn: async () => {
     using server = await DeafServer.create();
+    let shortages = 0;
+    const check = new ListenerCheck({
+      server: server as unknown as Server,
+      isFull: () => false,
+      onShortage: () => shortages++,
+      ...soon,
+    });
+    await eventually(() => server.listened > 0, { what: "the server to listen again" });
+    await check.close();
+    assertEquals(shortages, 0);
+  },
+});
+
+Deno.test({
+  name: "ListenerCheck reports a shortage if the process cannot open more files",
+  ...needs("net"),
+  fn: async () => {
+    using server = await DeafServer.create();
+    using _ = replaceMethod(Deno, "listen", () => () => {
+      throw Object.assign(new Error("Too many open files (os error 24)"), { code: "EMFILE" });
+    });
     let shortages = 0;
     const check = new ListenerCheck({
       server: server as unknown as Server,
