@@ -11,6 +11,7 @@ import { quoteText } from "../../protocol/records/name.ts";
 import { emptyBodySha256, encodeText, signatureDate, signContent } from "../../protocol/s3/aws_signature.ts";
 import { childElements, readXml, textIn, type XmlElement, XmlError } from "../../protocol/xml.ts";
 import { ignoring } from "../../runtime/errors.ts";
+import { joinText } from "../../runtime/joined_text.ts";
 import { BucketError, errorOfAnswer } from "./bucket_error.ts";
 import type { BucketAddress, Credentials, Patience } from "./bucket_types.ts";
 import { patienceDefault, type StoreAnswer, StoreConnection, StoreTimeoutError } from "./store_connection.ts";
@@ -23,6 +24,9 @@ const pauseMsMax = 3000;
 
 /** The most bytes of XML in an answer. A list of 1,000 long keys has some 4 MB. */
 const xmlBytesMax = 16 * 1024 ** 2;
+
+/** The most elements and attributes in an answer. A list of 1,000 keys has up to 20,000. */
+const xmlNodesMax = 120_000;
 
 /** The body of a request. */
 export interface Body {
@@ -263,21 +267,19 @@ export async function skip({ body }: StoreAnswer): Promise<void> {
 }
 
 /** Reads the whole body of an answer. */
-async function readText({ body }: StoreAnswer): Promise<string> {
-  const decoder = new TextDecoder();
-  let [text, bytes] = ["", 0];
-  for await (const chunk of body) {
-    bytes += chunk.length;
-    if (bytes > xmlBytesMax) {
-      throw new BucketError("failed", `The answer of the store has over ${xmlBytesMax} bytes`);
+function readText({ body }: StoreAnswer): Promise<string> {
+  return joinText((async function* () {
+    let bytes = 0;
+    for await (const chunk of body) {
+      bytes += chunk.length;
+      if (bytes > xmlBytesMax) throw new BucketError("failed", `The answer of the store has over ${xmlBytesMax} bytes`);
+      yield chunk;
     }
-    text += decoder.decode(chunk, { stream: true });
-  }
-  return text + decoder.decode();
+  })());
 }
 
 /** `undefined` if a text is no XML: answers to HEAD are empty, and proxies send pages. */
 function parse(text: string): XmlElement | undefined {
   if (text === "") return undefined;
-  return ignoring([XmlError], () => readXml(text.trimStart()));
+  return ignoring([XmlError], () => readXml(text.trimStart(), { nodesMax: xmlNodesMax }));
 }

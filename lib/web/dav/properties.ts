@@ -37,7 +37,7 @@ export function liveProperties(
     resourcetype: "",
     getcontentlength: String(entry.size),
     getcontenttype: escapeXml(entry.contentType),
-    getetag: etag,
+    getetag: escapeXml(etag),
   };
   return propertiesOf(
     Object.entries({

@@ -1,8 +1,29 @@
 /** XML for WebDAV (RFC 4918, sections 8.2 and 17): the elements that it defines, and how they are written. */
-import { childElements, escapeXml, type XmlElement, type XmlName } from "../../protocol/xml.ts";
+import { childElements, escapeXml, readXml, type XmlElement, XmlError, type XmlName } from "../../protocol/xml.ts";
 
 /** The namespace of the elements that the RFC defines. */
 export const dav = "DAV:";
+
+/** The most elements and attributes in a request. */
+const nodesMax = 2000;
+
+/** The most characters in the namespaces of all its elements. Replies repeat the namespace in each element. */
+const namespacesLengthMax = 64 * 1024;
+
+/**
+ * Reads the body of a request.
+ *
+ * @throws {XmlError} If it is invalid, or exceeds a limit.
+ */
+export function readRequestXml(text: string): XmlElement {
+  const root = readXml(text, { nodesMax });
+  if (namespacesLength(root) <= namespacesLengthMax) return root;
+  throw new XmlError(`The namespaces of all elements have more than ${namespacesLengthMax} characters together`);
+}
+
+function namespacesLength(element: XmlElement): number {
+  return childElements(element).reduce((sum, child) => sum + namespacesLength(child), element.namespace.length);
+}
 
 /** The elements in the child of this name, which the RFC defines; `undefined` if there is no such child. */
 export function elementsIn(element: XmlElement, name: string): readonly XmlElement[] | undefined {

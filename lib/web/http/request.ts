@@ -6,6 +6,7 @@ import type { Problem } from "../../files/problem.ts";
 import type { Requester } from "../../files/client_changes.ts";
 import { encodeReference, nameError } from "../../protocol/records/name.ts";
 import { shortenWhat } from "../../protocol/records/origin.ts";
+import { joinText } from "../../runtime/joined_text.ts";
 
 /** The methods that files support. */
 export const allow = "GET, HEAD, PUT, DELETE, OPTIONS";
@@ -436,13 +437,8 @@ export async function* readBody(
  *
  * @throws {BodyError} When the body has more than `bytesMax` bytes, or ends early.
  */
-export async function readText(request: WebRequest, bytesMax: number): Promise<string> {
-  const decoder = new TextDecoder();
-  let text = "";
-  for await (const chunk of readBody(request, { size: undefined, bytesMax })) {
-    text += decoder.decode(chunk, { stream: true });
-  }
-  return text + decoder.decode();
+export function readText(request: WebRequest, bytesMax: number): Promise<string> {
+  return joinText(readBody(request, { size: undefined, bytesMax }));
 }
 
 /** The stream of a body. Tells a client that waits for "100 Continue" to send it. */

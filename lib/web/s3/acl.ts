@@ -16,6 +16,9 @@ import { owner, ownerId } from "./buckets.ts";
 import { S3Error } from "./s3_error.ts";
 import { writeLeaf, writeParent, xmlReply } from "./xml.ts";
 
+/** The most elements and attributes in an ACL. Amazon allows 100 grants, each with up to eight. */
+const nodesMax = 1000;
+
 /** The group of all clients, also those without a key. */
 const everybody = "http://acs.amazonaws.com/groups/global/AllUsers";
 
@@ -68,7 +71,7 @@ export function newAclIn(headers: WebRequest["headers"], text: string): Acl {
     const message = "Send an ACL in the header, or as XML in the body, and not both";
     throw new S3Error("MalformedACLError", message);
   }
-  const root = readXml(text);
+  const root = readXml(text, { nodesMax });
   const list = childOf(root, "AccessControlList");
   if (root.name !== "AccessControlPolicy" || list === undefined) {
     throw new S3Error("MalformedACLError", "The XML has no AccessControlList");

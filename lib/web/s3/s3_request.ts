@@ -1,5 +1,6 @@
 /** A request as S3 understands it. */
 import { Buffer } from "node:buffer";
+import { replacePlaceholders } from "../../protocol/xml.ts";
 import type { WebRequest } from "../http/request.ts";
 import type { Form } from "./form.ts";
 import { checkBucketName } from "./object_name.ts";
@@ -8,6 +9,12 @@ import { type ChunkKey, decodeText, parseQuery, splitTarget } from "./signature.
 
 /** The highest number of a part of an object, as for Amazon. */
 export const partsMax = 10_000;
+
+/**
+ * The parameters that clients copy from a list to get the next one. A list without `encoding-type` has placeholders for
+ * the characters that XML cannot have. They sort differently, so the next page would skip or repeat keys.
+ */
+const listedParameters = ["prefix", "marker", "start-after", "key-marker"];
 
 /** A request without its body. */
 export interface S3Call {
@@ -47,8 +54,12 @@ export function parseRequest(request: WebRequest): S3Call {
   const name = decodeText(bucket);
   if (name !== "") checkBucketName(name);
   // Clients write a space as a plus, or encode it.
-  const parameters = parseQuery(query.replaceAll("+", "%20"));
-  return { request, bucket: name, key: decodeText(key), query: new Map(parameters) };
+  const parameters = new Map(parseQuery(query.replaceAll("+", "%20")));
+  for (const parameter of parameters.has("encoding-type") ? [] : listedParameters) {
+    const value = parameters.get(parameter);
+    if (value !== undefined) parameters.set(parameter, replacePlaceholders(value, String.fromCharCode));
+  }
+  return { request, bucket: name, key: decodeText(key), query: parameters };
 }
 
 /**

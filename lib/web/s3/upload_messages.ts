@@ -5,7 +5,7 @@
 import type { ClientFile } from "../../files/client_file.ts";
 import { StatusError } from "../../files/problem.ts";
 import { messageOf } from "../../runtime/errors.ts";
-import { logger } from "../../runtime/log.ts";
+import { limitedLogger } from "../../runtime/log.ts";
 import type { Facts } from "../../protocol/records/facts.ts";
 import { childElements, readXml, textIn } from "../../protocol/xml.ts";
 import type { BodyRange } from "../../storage/store.ts";
@@ -23,7 +23,10 @@ import { writeLeaf, writeParent, writeXml, xmlReply } from "./xml.ts";
  */
 const patienceMs = 5000;
 
-const log = logger("s3");
+/** The most elements and attributes in a list of parts: 12 for each part. Some clients send all kinds of checksums. */
+const nodesMax = 120_000;
+
+const log = limitedLogger("s3");
 
 /** @throws {S3Error} If the request does not have the number of a part. */
 export function partNumberIn({ query }: S3Request): number {
@@ -53,17 +56,19 @@ export interface ListedPart {
   readonly sums: ReadonlyMap<string, string>;
 }
 
-/** @throws {S3Error} If there is no part. */
+/** @throws {S3Error} If there is no part, or too many. */
 export function partsIn(text: string): readonly ListedPart[] {
-  const elements = text.trim() === "" ? [] : childElements(readXml(text));
-  const parts = elements.filter(({ name }) => name === "Part").map((part) => {
+  const elements = text.trim() === "" ? [] : childElements(readXml(text, { nodesMax }));
+  const listed = elements.filter(({ name }) => name === "Part");
+  // A client that has sent a part twice may list it twice: the last one counts.
+  if (listed.length > 2 * partsMax) throw new S3Error("MalformedXML", `An upload has at most ${partsMax} parts`);
+  const parts = listed.map((part) => {
     const fields = new Map(childElements(part).map((child) => [child.name, textIn(child).trim()]));
     const number = Number(fields.get("PartNumber"));
     const sums = fields.entries().filter(([name, text]) => /^Checksum./.test(name) && text !== "");
     return { number, etag: (fields.get("ETag") ?? "").replaceAll('"', ""), sums: new Map(sums) };
   });
   if (parts.length === 0) throw new S3Error("MalformedXML", "The list of parts is empty");
-  // A client that has sent a part twice may list it twice: the last one counts.
   return parts.filter(({ number }, index) => parts[index + 1]?.number !== number);
 }
 

@@ -1,13 +1,13 @@
 /** XML as S3 writes it. `lib/protocol/xml.ts` reads it. */
 import { escapeXml } from "../../protocol/xml.ts";
+import { Turns } from "../../runtime/turn.ts";
 import type { Content } from "../http/reply.ts";
 
 /** The namespace of all elements but those of errors. */
 const s3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/";
 
-/** Characters that XML 1.0 cannot have: written as references, which most parsers accept. */
-// deno-lint-ignore no-control-regex
-const unwritable = /[\0-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]/g;
+/** How many characters of a long reply are sent at a time. */
+const pieceLength = 64 * 1024;
 
 /** Texts that need no escaping in XML. */
 const plain = /^[\w /:.,+="-]*$/;
@@ -17,8 +17,7 @@ export function writeLeaf(name: string, text: string | number | boolean | undefi
   if (text === undefined) return "";
   // A fast path: most texts are plain, and lists have thousands of them.
   if (typeof text !== "string" || plain.test(text)) return `<${name}>${text}</${name}>`;
-  const escaped = escapeXml(text).replace(unwritable, (character) => `&#${character.charCodeAt(0)};`);
-  return `<${name}>${escaped}</${name}>`;
+  return `<${name}>${escapeXml(text)}</${name}>`;
 }
 
 /** Writes an element with others in it. */
@@ -35,4 +34,21 @@ export function writeXml(root: string, content: string): string {
 /** A reply with a document. `children` are XML already. */
 export function xmlReply(root: string, ...children: readonly string[]): Content {
   return { headers: { "Content-Type": "application/xml" }, body: writeXml(root, children.join("")) };
+}
+
+/** As {@linkcode xmlReply}, but takes the children only as fast as the client reads them. */
+export function longXmlReply(root: string, children: Iterable<string>): Content {
+  async function* body(): AsyncGenerator<string> {
+    const [end, turns] = [`</${root}>`, new Turns()];
+    let text = writeXml(root, "").slice(0, -end.length);
+    for (const child of children) {
+      text += child;
+      if (text.length < pieceLength) continue;
+      yield text;
+      text = "";
+      await turns.share();
+    }
+    yield text + end;
+  }
+  return { headers: { "Content-Type": "application/xml" }, body: body() };
 }

@@ -78,7 +78,7 @@ Deno.test("on macOS the service is described by a property list for launchd", ()
   const listOf = (args: readonly string[]) =>
     serviceUnit(args, { ...place, os: "darwin", user: "ada", variables: () => undefined });
   const text = listOf(["--cache-control", "a<b & --c", "--secret-file", "a.secret"]);
-  const entries = childElements(readXml(text)).flatMap(childElements);
+  const entries = childElements(readXml(text, { nodesMax: 1000 })).flatMap(childElements);
   const valueOf = (key: string) => entries[entries.findIndex((element) => textIn(element) === key) + 1];
   const words = valueOf("ProgramArguments");
   assertEquals(words && childElements(words).map(textIn), [...[

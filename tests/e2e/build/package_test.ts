@@ -91,7 +91,7 @@ case "$*" in *--permissions*) echo --allow-net=a.example ;; *) printf '%s\\n' "$
   await t.step("with its man page, and the licences of its parts", async () => {
     await Deno.stat(machine.path("npm/share/man/man1/ring.1"));
     const { stdout } = await machine.run(["--licenses"], { program });
-    const parts = ["Deno", "@logtape/logtape", "@rgrove/parse-xml", "uqr", "@noble/hashes", "@imagemagick/magick-wasm"];
+    const parts = ["Deno", "@logtape/logtape", "uqr", "@noble/hashes", "@imagemagick/magick-wasm"];
     parts.push("@exodus/bytes", "hash-wasm", "lru-cache", "negotiator", "p-limit", "p-map");
     for (const part of parts) assertMatch(stdout, new RegExp(`^${part} \\d`, "m"));
   });

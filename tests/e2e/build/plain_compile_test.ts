@@ -19,7 +19,7 @@ const fullBuild = "build it with `deno task compile`";
 
 /** The packages that the program imports, and `@noble/hashes`, which `@exodus/bytes` names. */
 const packages = [
-  ...["@exodus/bytes", "@logtape/logtape", "@noble/hashes", "@rgrove/parse-xml", "deno-std", "hash-wasm", "ignore"],
+  ...["@exodus/bytes", "@logtape/logtape", "@noble/hashes", "deno-std", "hash-wasm", "ignore"],
   ...["lru-cache", "negotiator", "p-limit", "p-map", "uqr"],
 ];
 

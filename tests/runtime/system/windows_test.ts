@@ -112,7 +112,7 @@ Deno.test("a task runs its command unchanged, without a time limit, and on batte
   const xml = taskXml(task);
   assert(/^[\n -~]*$/.test(xml), "cmd and PowerShell save only ASCII in the same way");
   const names = ["Arguments", "WorkingDirectory", "ExecutionTimeLimit", "StopIfGoingOnBatteries"];
-  assertEquals(names.map((name) => textOf(readXml(xml), name)), [
+  assertEquals(names.map((name) => textOf(readXml(xml, { nodesMax: 1000 }), name)), [
     '/d /v:off /s /c "if exist "C:\\Jörg & Zoë\\state" C:\\npm\\ring.cmd mirror "C:\\Jörg & Zoë\\\\" --to a/"',
     "C:\\Users",
     "PT0S",

@@ -58,6 +58,7 @@ testWithNet("a request that can never succeed is not repeated", async () => {
     ],
     [{ status: 403, body: errorXml("QuotaExceeded") }, 'failed: The store at HOST cannot do this: QuotaExceeded, "No"'],
     [{ status: 501, body: "No" }, "failed: The store at HOST cannot do this: status 501, without an S3 error code"],
+    [`<a>${"<a/>".repeat(120_000)}</a>`, "failed: The server at HOST does not answer like an S3 store"],
     ["<html></html>x", "failed: The server at HOST does not answer like an S3 store"],
   ];
   await using store = await startMockStore(answers.map(([answer]) => answer));

@@ -1,3 +1,4 @@
+import { parseXml } from "@rgrove/parse-xml";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { bytesOf } from "../../storage/sample.ts";
@@ -370,4 +371,27 @@ testWithNet("Overwrite is T or F, in either case", async () => {
   assertEquals(await folder.bring("MOVE", "a", "/b", { Overwrite: "no" }), 400);
   assertEquals(await folder.get("b"), "b");
   assertEquals(await folder.bring("MOVE", "a", "/b", { Overwrite: "t" }), 204);
+});
+
+testWithNet("names and lock owners with characters that XML cannot have give a valid list", async () => {
+  await using folder = await Folder.open();
+  await folder.ask("PUT", "a%EF%BF%BE/x%EF%BF%BF.txt", { body: "1" });
+  const lock = { body: '{"ID":"\\u0001\\ud800","Who":"\uffff"}', headers: { "Content-Type": "application/json" } };
+  assertEquals((await folder.ask("LOCK", "a%EF%BF%BE/x%EF%BF%BF.txt", lock)).status, 200);
+  const { text } = parseXml((await folder.ask("PROPFIND", "a%EF%BF%BE/", { headers: { Depth: "1" } })).text);
+  for (const part of ["/a%EF%BF%BE/x%EF%BF%BF.txt", "x\ufffd{FFFF}.txt", '"Who":"\ufffd{FFFF}"']) {
+    assertStringIncludes(text, part);
+  }
+});
+
+testWithNet("a PROPFIND can name hundreds of properties, and gets each only once", async () => {
+  await using folder = await Folder.open();
+  const find = (count: number, name: (index: number) => string) => {
+    const names = Array.from({ length: count }, (_, index) => `<${name(index)}/>`).join("");
+    const body = `<D:propfind xmlns:D="DAV:" xmlns="http://example.org/ns"><D:prop>${names}</D:prop></D:propfind>`;
+    return folder.ask("PROPFIND", "", { body, headers: { Depth: "0" } });
+  };
+  assertEquals((await find(300, (index) => `property${index}`)).text.match(/<property/g)?.length, 300);
+  assertEquals((await find(300, () => "D:resourcetype")).text.match(/<D:collection/g)?.length, 1);
+  assertEquals((await find(600, (index) => `property${index}`)).status, 400);
 });
