@@ -123,6 +123,27 @@ Deno.test({
   },
 });
 
+Deno.test({
+  name: "Peers uses the connection of the CHECKs for all messages while no other one can be opened",
+  ...needs("net"),
+  fn: async () => {
+    using started = startPeers();
+    const server = listen();
+    started.peers.send(server.address, { type: "VOUCH", from: self, to: other, suspect: self });
+    const connection = await server.accept();
+    await connection.receive();
+    using _ = replaceMethod(Dialler.prototype, "dial", () => () => Promise.reject(new Deno.errors.ConnectionRefused()));
+    server[Symbol.dispose]();
+    for (const hop of [1, 2]) {
+      started.peers.send(server.address, ack(hop));
+      assertEquals(await receiveHops(connection, 1), [hop]);
+    }
+    assertEquals(started.unreachable, []);
+    started.peers.close();
+    connection.close();
+  },
+});
+
 for (
   const { name, bytes } of [
     { name: "an invalid frame", bytes: new Uint8Array(4) },
