@@ -156,6 +156,7 @@ await loadPart({
   "tests/ring/repair/due_records_test.ts": () => import("../ring/repair/due_records_test.ts"),
   "tests/ring/repair/file_recovery_test.ts": () => import("../ring/repair/file_recovery_test.ts"),
   "tests/ring/repair/first_files_test.ts": () => import("../ring/repair/first_files_test.ts"),
+  "tests/ring/repair/follower_test.ts": () => import("../ring/repair/follower_test.ts"),
   "tests/ring/repair/missed_notices_test.ts": () => import("../ring/repair/missed_notices_test.ts"),
   "tests/ring/repair/private_due_test.ts": () => import("../ring/repair/private_due_test.ts"),
   "tests/ring/repair/repair_anew_test.ts": () => import("../ring/repair/repair_anew_test.ts"),

@@ -119,11 +119,13 @@ export class Broadcast {
 
   /**
    * Whether all live members have done their part: a WRITE and a COLLECT have to be reported as `stored` or
-   * `failed`; a FIND and a SURVEY have to come back from a circle that has visited all members.
+   * `failed`; a FIND and a SURVEY have to come back from a circle that has visited all members. A search that
+   * has begun before this server was cut off never does: it ends with the first list (`repair/follower.ts`).
    */
   isComplete(returned: Returned | undefined): boolean {
-    const { self, membership } = this.#parts;
-    const { type } = this.payload.errand;
+    const { self, follower, membership } = this.#parts;
+    const { errand, errand: { type } } = this.payload;
+    if (follower.isCurrent && errand.type === "FIND" && errand.claim === undefined) return true;
     if (type === "WRITE" || type === "COLLECT") {
       return [self, ...membership.expected].every((id) => isFinal(this.statuses.get(id)));
     }

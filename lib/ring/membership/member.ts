@@ -127,7 +127,6 @@ export class Membership {
   #startedWith: number;
   /** How often others have declared this server dead since one of them last connected to it. */
   #deaths = 0;
-  /** Whether this server stays dead until another one connects to it. */
   #isCutOff = false;
 
   constructor(parts: Parts, sha256: (text: string) => string) {
@@ -142,12 +141,17 @@ export class Membership {
     return this.#records.get(id);
   }
 
-  /** Counts the changes of the list, and of {@linkcode expected}. */
+  /** Whether this server stays dead until another one connects to it. It follows the others (`repair/follower.ts`). */
+  get isCutOff(): boolean {
+    return this.#isCutOff;
+  }
+
+  /** Counts the changes of the list, of {@linkcode expected}, and of `Follower.isCurrent`. */
   get version(): number {
     return this.#version;
   }
 
-  /** Counts a change of {@linkcode expected} while the list stays the same. */
+  /** Counts a change of {@linkcode version} while the list stays the same. */
   noteChange(): void {
     this.#version++;
   }
@@ -309,6 +313,7 @@ export class Membership {
   /** Marks this server as one that has left. */
   leave(): void {
     this.#isCutOff = false;
+    this.#parts.follower.lapse();
     const own = this.self;
     if (own !== undefined && isLive(own)) this.setSelf({ ...locationOf(own), status: "left" });
   }
@@ -338,7 +343,8 @@ export class Membership {
     const members = list.filter((member) => isCredibleMember(member, this.get(member.id)));
     this.#checkMissedWrites(members, from);
     const before = this.self;
-    if (!this.merge(confirmations.sift(members))) return;
+    this.merge(confirmations.sift(members));
+    this.#stayDeadIfUnreached(members, from);
     const own = this.self;
     if (before === undefined || own === undefined || own === before) return;
     const wasCalledGone = !isLive(own) && isLive(before);
@@ -357,25 +363,48 @@ export class Membership {
   }
 
   /**
+   * Takes over its death from a member that returns, if this server was cut off before it was left alone, and no member
+   * has connected to it since. Otherwise the member would wait for it, and so would the member's visitors.
+   */
+  #stayDeadIfUnreached(members: readonly Member[], from: MemberId): void {
+    const own = this.self;
+    if (this.#deaths <= denialsMax || own === undefined || !this.others.some(({ id }) => id === from)) return;
+    if (members.some(({ id, status }) => id === own.id && status === "dead")) this.merge([{ ...own, status: "dead" }]);
+  }
+
+  /**
    * Accepts that the others have declared this server dead: its firewall may block all connections. If it came back
    * again and again, writes would wait for it each time.
    */
   #cutOff(): void {
-    const { address, effects } = this.#parts;
     this.#isCutOff = true;
-    effects.log(
-      "warning",
-      `The other servers cannot connect to ${localAddressOf(address)}, so this server takes no part in the ring: ` +
-        `open TCP port ${parseAddress(address)?.port} in its firewall`,
-    );
+    this.#parts.effects.log("warning", describeCutOff(this.#parts.address));
+    for (const member of this.others) this.#parts.failureDetector.check(member);
+  }
+
+  /** Starts this server as it has stopped: cut off. */
+  startCutOff(own: Member): void {
+    this.#deaths = denialsMax + 1;
+    this.setSelf({ ...locationOf(own), status: "dead" });
+    this.#cutOff();
   }
 
   /** Another member has connected to this server, which can return if it was cut off. */
   noteContact(): void {
     this.#deaths = 0;
+    this.#return();
+  }
+
+  /** A server that is cut off goes on alone when all others are gone: no write can wait for it any more. */
+  returnIfAlone(): void {
+    if (this.others.length === 0) this.#return();
+  }
+
+  #return(): void {
     const own = this.self;
     if (!this.#isCutOff || own === undefined) return;
     this.#isCutOff = false;
+    this.#parts.repair.requireSync();
     this.setSelf({ ...locationOf(own), address: this.#parts.address, status: "joining" });
     this.announce();
   }
@@ -387,7 +416,7 @@ export class Membership {
     const own = members.find(({ id }) => id === self);
     if (own === undefined) return;
     if (own.incarnation >= this.#startedWith) peer.knowsRestart = true;
-    if (isLive(own)) return;
+    if (isLive(own) || this.#isCutOff) return;
     const isNews = own.incarnation > peer.calledGone;
     if (isNews) peer.calledGone = own.incarnation;
     if (!peer.knowsRestart) {
@@ -471,6 +500,12 @@ export class Membership {
   }
 }
 
+/** Why the server at this address takes no writes while it is cut off. */
+export function describeCutOff(address: Address): string {
+  return `The other servers cannot connect to ${localAddressOf(address)}, so this server takes no writes: ` +
+    `open TCP port ${parseAddress(address)?.port} in its firewall`;
+}
+
 /** Orders members by their positions on the circle: the same on all servers. */
 export function comparePlace(a: Member, b: Member): number {
   return compareText(a.position, b.position) || compareText(a.id, b.id);
@@ -519,7 +554,7 @@ export class MessageChecks {
       effects.reply(link, { type: "REFUSE", from: self, to, status, intended, error });
       return false;
     };
-    if (message.to !== self) return refuse(421, "This is another server");
+    if (message.to !== self && !isFollowersPage(message)) return refuse(421, "This is another server");
     if (membership.get(message.from) === undefined && !this.#isIntroduction(message)) {
       return refuse(403, "The sender is not in the list");
     }
@@ -535,6 +570,11 @@ export class MessageChecks {
     if (message.type !== "UPDATE" && message.type !== "INSERTED") return false;
     return !this.#parts.membership.isFull && message.members.some(({ id }) => id === message.from);
   }
+}
+
+/** Whether a message answers a COMPARE that was sent in its receiver's name (`repair/follower.ts`). */
+export function isFollowersPage(message: MemberMessage): boolean {
+  return message.type === "PAGE" && message.from === message.to;
 }
 
 /** Whether all stamps in a message are possible, and a FIND has found a record of the name that it looks for. */

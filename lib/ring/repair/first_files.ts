@@ -75,8 +75,12 @@ export class FirstFiles {
 
   /** Whether this server knows the newest record of every first file. */
   get areListed(): boolean {
-    const status = this.#parts.membership.self?.status;
-    return status === "alive" || (status === "joining" && this.#hasCaughtUp && this.areChosen);
+    const isJoining = this.#parts.membership.self?.status === "joining";
+    return this.#knowsAll || (isJoining && this.#hasCaughtUp && this.areChosen);
+  }
+
+  get #knowsAll(): boolean {
+    return this.#parts.membership.self?.status === "alive" || this.#parts.follower.isCurrent;
   }
 
   /** How often {@linkcode areListed} has ended while this server was joining. The list does not show that. */
@@ -110,7 +114,7 @@ export class FirstFiles {
 
   /** Whether this server knows the newest record of a file, or of all files in a folder. */
   knowsNewest(name: string): boolean {
-    return this.#parts.membership.self?.status === "alive" || (this.areListed && this.has(name));
+    return this.#knowsAll || (this.areListed && this.has(name));
   }
 
   noteCaughtUp(): void {

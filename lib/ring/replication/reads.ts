@@ -10,6 +10,8 @@
  * A FIND that has not visited every live member proves nothing: it is sent again, and after `findTimeoutMs` the
  * answer is 503 and not 404.
  *
+ * No FIND returns to a server that is cut off. It answers by its last list of the others (`repair/follower.ts`).
+ *
  * A server that answers with the files of others needs their permissions, too. So it can also look up a record alone.
  */
 import { type Answer, answerNotFound } from "../effects.ts";
@@ -70,8 +72,11 @@ export class Reads {
   /** Answers a GET. */
   get(ask: GetRequest, answer: Answer): void {
     const { item, bodyLost, asksAll, isLookUp } = ask;
+    const { known, firstFiles, follower, membership, effects } = this.#parts;
+    if (membership.isCutOff && !follower.isCurrent) {
+      return follower.wait((isLate) => isLate ? answer(503, { error: notFollowing }) : this.get(ask, answer));
+    }
     if (isLookUp) return this.#getRecord(item, answer);
-    const { known, firstFiles, membership, effects } = this.#parts;
     effects.look(item, (own) => {
       const newest = known.newestConfirmed(item, own);
       const isCurrent = newest !== undefined && firstFiles.knowsNewest(item) && !known.isUnconfirmed(item);
@@ -107,7 +112,7 @@ export class Reads {
     if (find === undefined) return answerNotFound(answer);
     const { record, holder } = find;
     const isHere = holder === self && record.stamp === own?.stamp && ask.bodyLost !== true;
-    if (isHere && writes.mayBeInterrupted(record)) {
+    if (isHere && !membership.isCutOff && writes.mayBeInterrupted(record)) {
       // Otherwise a client that asks another server next might not find it there.
       const { digest } = membership;
       return writes.sendAgain(record, () => {
@@ -176,8 +181,9 @@ export class Reads {
    * too many searches.
    */
   lookUp(item: string, own: FileRecord | undefined, then: Then): void {
-    const { membership, effects } = this.#parts;
-    const isBounded = (own === undefined || own.deleted === true) && membership.expected.length > 0;
+    const { follower, membership, effects } = this.#parts;
+    const asksOthers = membership.expected.length > 0 && !follower.isCurrent;
+    const isBounded = (own === undefined || own.deleted === true) && asksOthers;
     if (isBounded && !this.#lookUps.take(effects.now.monotonic)) {
       effects.add({ type: "refused", bound: "look_ups" });
       return then({ outcome: "unknown", error: tooManyLookUps });
@@ -204,9 +210,10 @@ export class Reads {
   }
 
   #find(command: FindCommand, then: Then): void {
-    const { membership, broadcasts } = this.#parts;
-    const { item, found } = command;
-    if (membership.expected.length === 0) return then({ outcome: "known", find: found });
+    const { membership, broadcasts, follower } = this.#parts;
+    const { item, found, claim } = command;
+    const isFollowed = () => follower.isCurrent && claim === undefined;
+    if (membership.expected.length === 0 || isFollowed()) return then({ outcome: "known", find: found });
     const broadcast = broadcasts.begin(command, {
       timeoutMs: findTimeoutMs,
       then: (end) => {
@@ -219,6 +226,7 @@ export class Reads {
             ...(changed !== undefined && { changed }),
           });
         }
+        if (isFollowed()) return then({ outcome: "known", find: found });
         const name = JSON.stringify(item);
         const error = `Cannot tell whether there is a file ${name}: not every server has answered; try again`;
         then({ outcome: "unknown", error });
@@ -251,6 +259,7 @@ function answerWithFetched(fetched: FetchedFile, answer: Answer): void {
   answer(200, describeFile(elsewhere.record), elsewhere);
 }
 
+const notFollowing = "This server is getting the latest changes from the others; try again";
 const tooManyLookUps = `This server looks for at most ${lookUpsPerSecond} names a second on the ` + "others; try again";
 
 /** Limits how often something is done: at most `perSecond` times at once, and then as often in each second. */

@@ -40,7 +40,7 @@ class BroadcastHarness extends PartHarness {
         broadcasts: { handleReturn: (circle, command) => this.broadcasts.handleReturn(circle, command) },
       }),
     );
-    this.broadcasts = new Broadcasts(partsFrom({ ...node, circles: this.circles }));
+    this.broadcasts = new Broadcasts(partsFrom({ ...node, follower: this.follower, circles: this.circles }));
     this.broadcast = this.begin(command, plan);
   }
 

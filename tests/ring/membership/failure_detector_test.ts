@@ -215,6 +215,30 @@ Deno.test("refused connections do not count any more when the member returns", (
   assertEquals(server.member("B")?.status, "alive");
 });
 
+Deno.test("a member that has denied its death is only suspect if a firewall goes on refusing", () => {
+  const server = inRing("B", "C");
+  server.answering.delete("B");
+  for (let n = 0; n < 2; n++) server.unreachable("B", "refused");
+  server.learn("C", memberOf("B", { incarnation: 2 }));
+  for (let n = 0; n < 2; n++) server.unreachable("B", "refused");
+  server.forget().advance((1 + suspectAfter) * interval);
+  assertEquals([server.member("B")?.status, server.sent("ASK", "C").length > 0], ["suspect", true]);
+});
+
+Deno.test("a dead member that sends a CHECK with the same list is cut off, and is checked at once", () => {
+  const server = inRing("B");
+  server.answering.clear();
+  for (let n = 0; n < 2; n++) server.unreachable("B", "refused");
+  const isCutOff = () => server.node.isCutOffAt(memberOf("B", { status: "dead" }), server.now);
+  for (const list of ["another", server.list]) {
+    assertEquals(isCutOff(), false);
+    server.forget().hear({ type: "CHECK", ...envelope("B"), sequence: 1, list, files: "", wall: server.now.wall });
+  }
+  assertEquals([isCutOff(), server.receivers("CHECK")], [true, "B"]);
+  server.advance(10 * interval);
+  assertEquals(isCutOff(), false);
+});
+
 Deno.test("an unreachable address that belongs to no member is ignored", () => {
   const server = inRing("B");
   server.unreachable("F", "refused");

@@ -17,7 +17,7 @@ class FindHarness extends PartHarness {
   constructor(...others: Name[]) {
     super(memberOf("A"), ...others.map((name) => memberOf(name)));
     const { clock, known, effects, membership, peers } = this;
-    const node = { self: idOf("A"), boot: "boot-A", membership, effects, clock, peers, known };
+    const node = { self: idOf("A"), boot: "boot-A", membership, effects, clock, peers, known, follower: this.follower };
     const circles = this.#circles = new Circles(partsFrom(node));
     const broadcasts = this.#broadcasts = new Broadcasts(partsFrom({ ...node, circles }));
     this.reads = new Reads(partsFrom({ ...node, circles, broadcasts }));

@@ -132,8 +132,8 @@ export const memberMutants: readonly Mutant[] = [
   {
     name: "a member whose host refuses connections is not declared dead",
     file: "lib/ring/membership/failure_detector.ts",
-    find: "peer.refusals >= 2",
-    replace: "peer.refusals >= 2000",
+    find: "++peer.refusals < 2",
+    replace: "++peer.refusals < 2000",
   },
   {
     name: "no other member is asked about a suspect",
@@ -150,8 +150,8 @@ export const memberMutants: readonly Mutant[] = [
   {
     name: "only the successor is checked when it is silent",
     file: "lib/ring/membership/failure_detector.ts",
-    find: "missedAnswers > 0 ? membership.others : [successor]",
-    replace: "missedAnswers > 1000 ? membership.others : [successor]",
+    find: "missedAnswers > 0 || membership.isCutOff",
+    replace: "missedAnswers > 1000 || membership.isCutOff",
   },
   {
     name: "the list in the answer to a CHECK is ignored",
