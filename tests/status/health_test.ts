@@ -15,6 +15,7 @@ const lost = { since: 5, lastAt: 9, count: 30, names: ["tax/2025.pdf"] };
  */
 const cases: readonly (readonly [Difference, string, string, number | undefined])[] = [
   [{ status: "dead" }, "gone", "b:4043 does not answer", 1],
+  [{ status: "dead", isCutOff: true }, "gone", "The other servers cannot connect to b:4043", 1],
   [{ status: "left" }, "left", "b:4043 was stopped", 1],
   [
     { files: 393, condition: { since: { behind: 1 }, progress: { files: 393, ms: 393_000 } } },
@@ -98,6 +99,18 @@ Deno.test("each fact of a server is one problem, with a risk and something to do
   const testedElsewhere = ["closed", "headers", "unserved", "unsaved"];
   const played = new Set([...cases.map(([, kind]) => kind), "backup", "mirror", "unwatched", ...testedElsewhere]);
   assertEquals(played, new Set(problemKinds));
+});
+
+Deno.test("a server that the others cannot connect to has that one problem, and says whether it serves", () => {
+  const riskWith = (condition: NonNullable<Difference["condition"]>) => {
+    const a = { without: "a", condition, completeness: lacks("b", 0) };
+    const { problems, copies } = healthWith({ a, b: { without: "a" } });
+    assertEquals([problems.map(({ title }) => title), copies], [["The other servers cannot connect to a:4043"], 1]);
+    assertMatch(problems[0]?.steps[0] ?? "", /^Open TCP port 4043/);
+    return problems[0]?.risk ?? "";
+  };
+  assertMatch(riskWith({ since }), /^It serves its visitors/);
+  assertMatch(riskWith({ since: { behind: 1 } }), /^Its visitors get errors/);
 });
 
 Deno.test("a site port that was never reached is a note, and no problem", () => {

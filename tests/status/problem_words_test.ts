@@ -73,6 +73,8 @@ function allProblems(): Problem[] {
     healthWith({ b: { completeness: lacking }, c: { status: "dead" } }),
     healthWith({ b: { completeness: lacking, condition: named }, c: { status: "dead" } }),
     healthWith(withTooOld),
+    healthWith({ a, b: { status: "dead", isCutOff: true } }),
+    healthWith({ a: { without: "a" }, b: { without: "a" } }),
     healthWith({ a, b: {} }, { areDifferent: true }),
     healthWith({ a }, { flawedHeaders: [{ name: "_headers", since: 0, reason: "line 1", closesAll: true }] }),
     ...[{}, { state: "stuck", stuckCount: 1 } as const, { folderGoneAt: 0 }, { secretMark: "old" }].map((fields) =>

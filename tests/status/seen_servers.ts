@@ -19,6 +19,7 @@ export interface Difference extends
   /** A member that it lists as dead. */
   readonly without?: string;
   readonly distrust?: string;
+  readonly isCutOff?: true;
 }
 
 export function memberOf(id: string, status: ListedMember["status"] = "alive"): ListedMember {
@@ -33,9 +34,12 @@ export function healthWith(ring: Readonly<Record<string, Difference>>, facts: Pa
   }));
   const servers = members.map((member): SeenServer => {
     const { id, address } = member;
-    const { status: _, completeness, without, distrust, isUnmet, isHidden, goneSince, ...fields } = ring[id] ??
-      {};
-    if (!isLive(member)) return { member, distrust, goneSince, isUnmet: isUnmet === true, isForVisitors: !isHidden };
+    const { status: _, completeness, without, distrust, isUnmet, isHidden, isCutOff = false, goneSince, ...fields } =
+      ring[id] ??
+        {};
+    if (!isLive(member)) {
+      return { member, distrust, isCutOff, goneSince, isUnmet: isUnmet === true, isForVisitors: !isHidden };
+    }
     const whole = { isComplete: true, uncompared: [], lacking: 0, collectedUpTo: stampZero };
     return {
       member,
