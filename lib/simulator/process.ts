@@ -186,6 +186,11 @@ export class Process implements Endpoint {
       this.members.some((member) => member.id === this.id && member.status === "alive");
   }
 
+  /** Whether its own list says that it is dead. Then it is behind the others, and `closed_port.ts` checks its answers. */
+  get isCutOff(): boolean {
+    return this.members.some((member) => member.id === this.id && !isLive(member) && member.status !== "left");
+  }
+
   /** Whether it runs, and answers for the first files without a search. */
   get hasFirstFiles(): boolean {
     return this.#knowsNewest(this.#options.world.firstPlaces[0] ?? "");
@@ -199,7 +204,7 @@ export class Process implements Endpoint {
   #knowsNewest(name: string): boolean {
     const { world, clock } = this.#options;
     return this.state === "running" && !this.isLeaving &&
-      this.#core.knowsNewestAt?.(name, clock.now(world.now)) === true;
+      this.#core.knowsNewestAt?.(name, clock.now(world.now)) === true && !this.isCutOff;
   }
 
   get hasDueRecords(): boolean {

@@ -149,7 +149,7 @@ function drawFaults(random: Random, until: number): PlannedFault[] {
 }
 
 /** A network that loses nothing. */
-const goodQuality = {
+export const goodQuality = {
   delayMsMin: 0,
   slowChance: 0,
   lossChance: 0,

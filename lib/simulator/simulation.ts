@@ -5,6 +5,7 @@
 import { Node, type NodeOptions } from "../ring/node.ts";
 import { startChanges } from "./changing_clients.ts";
 import { Client, purge, readAll } from "./client.ts";
+import { ClosedPort, forClosedPort } from "./closed_port.ts";
 import { drawContest, startContest, startLocks } from "./conditional_clients.ts";
 import { forDeploys, planDeploys } from "./deploys.ts";
 import { SimulationFailure } from "./failure.ts";
@@ -57,6 +58,9 @@ const siteVariants: readonly [SiteVariant, ...SiteVariant[]] = [
   { weight: 2, isSlow: true },
   { weight: 1, hasLinks: true },
 ];
+
+/** How often a firewall closes a port, among the rings with a site and without a variant. */
+const closedPortChance = 0.4;
 
 type SiteVariant = SimulationOptions & { readonly weight: number };
 
@@ -149,9 +153,12 @@ export function prepare(seed: number, given: SimulationOptions = {}): Stage {
     : drawScenario(random.fork("scenario"));
   const contest = hasContest || hasLocks || hasChanges ? drawContest(random.fork("contest"), drawn) : undefined;
   const contested = hasContest || hasLocks ? contest?.items ?? [] : [];
+  const firewall = random.fork("firewall");
+  const hasClosedPort = options.hasSite === true && !(hasLinks || isSlow || hasHomes || hasChanges) &&
+    firewall.chance(closedPortChance);
   const scenario = options.hasDeploys
     ? forDeploys(drawn, random.fork("deploys"))
-    : keepFaults({ ...drawn, ...contest?.rule }, faults);
+    : keepFaults(hasClosedPort ? forClosedPort(drawn, firewall) : { ...drawn, ...contest?.rule }, faults);
   const trace = new Trace(onLine, { isKept: isTraced });
   const { quality, skewMsMax, syncMsMax, minCopies, items } = scenario;
   const world = new World({
@@ -170,6 +177,7 @@ export function prepare(seed: number, given: SimulationOptions = {}): Stage {
     planOldDisk({ world, random: world.random.fork("old disk"), until: scenario.until });
   }
   if (options.hasSite) planSite(world, scenario);
+  if (hasClosedPort) new ClosedPort(world, scenario).plan();
   if (options.hasDeploys) planDeploys(world, { ...options, servers: scenario.servers });
   if (hasChanges) startChanges(world, { until: scenario.until, hasPacks });
   if (hasLocks) startLocks(world, { until: Math.min(scenario.until, lockingMs) });

@@ -60,6 +60,7 @@ export const situations = [
   "a change of several files is refused",
   "a server hears of a first file that it has not stored",
   "a lone server is asked for a private file that it lacks",
+  "a server with a closed port answers a visitor",
 ] as const;
 
 /** One of {@linkcode situations}. */

@@ -16,7 +16,8 @@
  * - `--changes`: some clients change several files at one moment.
  * - `--packs`: the same, and they upload the files in packs.
  * - `--hidden`: most servers are behind routers, which forget connections and get new addresses.
- * - `--site`: servers pull some files first, and answer for them while they lack others.
+ * - `--site`: servers pull some files first, and answer for them while they lack others. In some seeds, a firewall
+ *   closes the port of a server.
  * - `--deploys`: deploys of a site and faults follow each other without a pause to heal, and bodies are slow.
  * - `--private`: the same with private files, and servers that are online only for a moment.
  */
@@ -56,6 +57,7 @@ const contestSituations: ReadonlySet<string> = new Set([
   "a change of several files is refused",
   "a server hears of a first file that it has not stored",
   "a lone server is asked for a private file that it lacks",
+  "a server with a closed port answers a visitor",
 ]);
 
 if (import.meta.main) Deno.exit(await main(Deno.args));

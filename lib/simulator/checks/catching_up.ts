@@ -170,6 +170,8 @@ interface Account {
   comparing: MemberId | undefined;
   /** Members that have returned in this step, and that it has not sent MISSED yet. */
   readonly untold: Set<MemberId>;
+  /** Members that have returned while it was cut off. They get MISSED when it returns itself. */
+  readonly postponed: Set<MemberId>;
   /**
    * Members in whose lists this server was gone, and that it has not sent a COMPARE since. The value is the time until
    * which it waits for the member, if the member is gone itself.
@@ -224,7 +226,8 @@ export class Returns {
       if (member.id === disk.id || member.id === account.comparing) continue;
       const old = known.get(member.id);
       const isBack = old === undefined ? account.hasServed : !isLive(old);
-      if (isBack) account.untold.add(member.id);
+      if (!isBack && !account.postponed.delete(member.id)) continue;
+      (process.isCutOff ? account.postponed : account.untold).add(member.id);
     }
     const own = members.find(({ id }) => id === disk.id);
     account.begunWith ??= incarnation;
@@ -293,6 +296,7 @@ export class Returns {
         knownBy: new Set(),
         comparing: undefined,
         untold: new Set(),
+        postponed: new Set(),
         unasked: new Map(),
         askedForFirst: new Set(),
       };

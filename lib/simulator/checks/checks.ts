@@ -133,6 +133,7 @@ export class Checks {
   }
 
   #notePull(server: Server, message: MemberMessage): void {
+    if (isFollowing(message)) return;
     if (message.type === "COMPARE") this.pulls.handleAsked(server, message);
     if (message.type === "PAGE") this.pulls.handleGiven(server, message);
   }
@@ -197,6 +198,7 @@ export class Checks {
 
   onSend(server: Server, message: MemberMessage): void {
     this.#assertQuiet(server, message);
+    if (isFollowing(message)) return;
     this.returns.handleSend(server, message);
     if ("members" in message && message.members) this.#assertMembers(server, message.members);
     switch (message.type) {
@@ -467,4 +469,9 @@ export class Checks {
       () => `${server.name} sent ${this.#world.trace.message(message)} when only CHECKs are expected`,
     );
   }
+}
+
+/** Whether a message belongs to the list of a server that is cut off. Such a list counts as no pull. */
+function isFollowing(message: MemberMessage): boolean {
+  return (message.type === "COMPARE" || message.type === "PAGE") && message.from === message.to;
 }

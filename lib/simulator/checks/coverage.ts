@@ -93,6 +93,8 @@ export class Coverage {
     const isKnown = knew.stamp !== undefined || disk.look(ask.item) !== undefined ||
       process.hasDue({ name: ask.item, stamp: stampZero });
     if (ask.type === "GET" && isKnown) return;
+    // No search can return to a server that nobody can connect to.
+    if (process.isCutOff && !this.#world.network.wasReliable) return;
     // After a search, a server reads a first file from its disk again. A member may enter during that read.
     const before = (this.#isAfterLook && this.#listsAtLook.get(`${disk.id} ${ask.item}`)) || process.members;
     const others = process.members.filter((member) =>

@@ -458,9 +458,14 @@ export class History {
     return this.#failed.get(stamp)?.has(disk) ?? false;
   }
 
+  /** The greatest stamp with which a name was deleted, acknowledged or not. */
+  lastDeletionOf(name: string): Stamp {
+    return this.#lastDeletions.get(name) ?? stampZero;
+  }
+
   /** Whether there is a newer deletion of the same name, acknowledged or not. */
   #isDeletedAfter({ name, stamp }: FileRecord): boolean {
-    return (this.#lastDeletions.get(name) ?? stampZero) > stamp;
+    return this.lastDeletionOf(name) > stamp;
   }
 
   #assertBody(server: Server, { answer: { item, stamp = "" }, isPassedOn }: Answering): void {

@@ -8,6 +8,7 @@
  * - After too many attempts the connection breaks, and loses all messages in both directions. The server that opened it
  *   learns this later. A connection may also break by chance.
  * - An attempt to connect over a cut link ends without an error, like a timeout.
+ * - A firewall may close the port of a process. The connections that this process opens still work in both directions.
  * - If a process dies on a running host, its connections are reset, and new ones are refused.
  *
  * A connection to or from a hidden server has a route (`routers.ts`), and is never refused.
@@ -53,6 +54,9 @@ const handshakeTrips = 4;
 
 /** Messages that have their own connection where there are links, so that they never wait behind bodies. */
 const urgent: ReadonlySet<MemberMessage["type"]> = new Set(["CHECK", "ASK", "VOUCH"]);
+
+/** How a firewall treats the packets to a closed port. */
+export type Firewall = "drops" | "rejects";
 
 /** A process on the network. */
 export interface Endpoint extends Station {
@@ -142,6 +146,7 @@ export class Network {
   readonly #sockets = new Map<Endpoint, Sockets>();
   /** The pairs of hosts, `from to`, of which the first cannot reach the second, and how often they were cut. */
   readonly #cuts = new Map<string, number>();
+  readonly #closedPorts = new Map<Address, Firewall>();
   /** By how many milliseconds the messages of a host are delayed. */
   readonly #lags = new Map<string, number>();
   readonly #now: () => number;
@@ -173,8 +178,9 @@ export class Network {
 
   /** Ends all faults: from now on no message is lost, repeated or slow. */
   mend(): void {
-    if (this.#cuts.size > 0) this.#cutAt = this.#now();
+    if (this.#cuts.size + this.#closedPorts.size > 0) this.#cutAt = this.#now();
     this.#cuts.clear();
+    this.#closedPorts.clear();
     this.#lags.clear();
     const perfect = { breakChance: 0, repeatChance: 0, slowChance: 0, lossChance: 0 };
     this.#quality = { ...this.#quality, ...perfect };
@@ -188,7 +194,7 @@ export class Network {
 
   /** Whether any link is cut now, or no route leads from one process to another. */
   get isCut(): boolean {
-    if (this.#cuts.size > 0) return true;
+    if (this.#cuts.size + this.#closedPorts.size > 0) return true;
     const all = [...this.#listeners.values()];
     return all.some(({ router }) => router !== undefined) &&
       all.some((from) => all.some((to) => from !== to && !this.#hasWay(from, to)));
@@ -252,6 +258,12 @@ export class Network {
     this.#cutAt = this.#now();
   }
 
+  /** Closes the port at an address until all faults end, also for the connections that are open. */
+  closePort(address: Address, firewall: Firewall): void {
+    this.#closedPorts.set(address, firewall);
+    this.#wasCut = true;
+  }
+
   /** Delays everything to and from a host; 0 ends the delay. */
   lag(address: Address, ms: number): void {
     this.#lags.set(hostOf(address), ms);
@@ -267,6 +279,8 @@ export class Network {
       return "silence";
     }
     if (this.#isCut(from, to) || this.#isCut(to, from)) return "silence";
+    const firewall = this.#closedPorts.get(to);
+    if (firewall !== undefined) return firewall === "drops" ? "silence" : "refused";
     return this.#listeners.get(to) ?? "refused";
   }
 
@@ -377,6 +391,7 @@ export class Network {
       onBreak?.();
       return this.#close(connection, "closed");
     }
+    if (this.#closedPorts.get(connection.address) === "rejects") return this.#close(connection, "closed");
     const way = { connection, from, to };
     if (this.links !== undefined) return this.#stream(this.links, way, message);
     if (to.backlog.length > 0) return this.#hold(way, message);
@@ -410,8 +425,8 @@ export class Network {
     });
   }
 
-  #isLost({ connection: { route }, from, to }: Way): boolean {
-    if (this.#options.random.chance(this.#quality.lossChance)) return true;
+  #isLost({ connection: { address, route }, from, to }: Way): boolean {
+    if (this.#options.random.chance(this.#quality.lossChance) || this.#closedPorts.has(address)) return true;
     if (route === undefined) return this.#isCut(from.address, to.endpoint.address);
     const isLost = route.loses(from, to.endpoint);
     if (isLost) this.noteBreak();

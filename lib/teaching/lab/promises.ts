@@ -11,7 +11,10 @@ export interface Promised {
 export const promises: readonly Promised[] = [
   { text: "A confirmed write is on every live disk", checks: ["durable", "regress"] },
   { text: "Every server returns the confirmed version, or a newer one", checks: ["reads", "heard", "replaced"] },
-  { text: "Every request gets one answer in time", checks: ["answers", "service", "serving", "waits", "needless"] },
+  {
+    text: "Every request gets one answer in time",
+    checks: ["answers", "service", "serving", "waits", "needless", "unreached"],
+  },
   { text: "No write is refused without a reason", checks: ["refusals"] },
   { text: "Deleted files stay deleted", checks: ["deleted"] },
   { text: "Replaced and deleted files stay as older versions until they are purged", checks: ["versions", "purged"] },

@@ -41,8 +41,8 @@ const bugs: readonly Mutant[] = [
   {
     name: "the first files are here at the start",
     file: "lib/ring/repair/first_files.ts",
-    find: '(status === "joining" && this.#hasCaughtUp &&',
-    replace: '(status === "joining" && (this.#hasCaughtUp || this.#lapsedAt === -Infinity) &&',
+    find: "(isJoining && this.#hasCaughtUp &&",
+    replace: "(isJoining && (this.#hasCaughtUp || this.#lapsedAt === -Infinity) &&",
   },
   {
     name: "the first files outlast a pause",
@@ -139,6 +139,24 @@ const bugs: readonly Mutant[] = [
     file: "lib/ring/repair/round.ts",
     find: "localStore.cancelUnwanted();",
     replace: "",
+  },
+  {
+    name: "a server with a closed port refuses its visitors",
+    file: "lib/ring/node.ts",
+    find: 'if (ask.type !== "GET") return describeCutOff(address);',
+    replace: "return describeCutOff(address);",
+  },
+  {
+    name: "a server with a closed port lists the others only once",
+    file: "lib/ring/repair/follower.ts",
+    find: "last?.files === files && (files === this.#parts.files || begunAt < last.begunAt + relistMs)",
+    replace: "last !== undefined",
+  },
+  {
+    name: "a server with a closed port answers before its first list",
+    file: "lib/ring/repair/follower.ts",
+    find: "listed.length === others.length ||",
+    replace: "true ||",
   },
 ];
 
