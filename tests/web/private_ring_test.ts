@@ -46,7 +46,7 @@ testWithNet("a stranger gets the published site, and nothing else", async () => 
     assertEquals([line, status, /\[\/(404|tax|www\.)/.test(text)], [line, expected, false]);
   }
   const caching = async (target: string) => (await asOwner(`GET ${target}`)).header("cache-control");
-  assertEquals(await caching("/www/app.3f9a2c1b.js"), "public, max-age=31536000, immutable");
+  assertEquals(await caching("/www/app.3f9a2c1b.js"), "no-cache");
   assertEquals(await caching("/tax.txt"), "private, no-cache");
   await asOwner("POST /_ring/access?folder=www/&acl=private");
   assertEquals((await site.ask("/www/")).status, 401);

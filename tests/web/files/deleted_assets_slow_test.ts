@@ -9,7 +9,6 @@ import { openSite } from "../open_site.ts";
 
 const hour = 3_600_000;
 const sync = "sync site/ --to docs/";
-const lasting = "public, max-age=31536000, immutable";
 const script = "chunk-3f9a2c1b.js";
 
 testWithNet("a file with a hash in its name is sent for a day after a deploy", async () => {
@@ -40,7 +39,7 @@ testWithNet("a file with a hash in its name is sent for a day after a deploy", a
     for (const method of ["GET", "HEAD"]) {
       const answer = await site.ask({ method, target: `/${name}` });
       const found = [answer.status, answer.text, answer.header("cache-control")];
-      assertEquals(found, [200, method === "GET" ? name : "", lasting]);
+      assertEquals(found, [200, method === "GET" ? name : "", "no-cache"]);
     }
   }
   assertEquals(site.backend.openBodies, 0);

@@ -326,7 +326,7 @@ testWithNet("a server that joins asks the others for the passwords", async () =>
 
 testWithNet("only browsers keep protected files, unless the site sets Cache-Control for them", async () => {
   const cases = [
-    ["", "private, no-cache", "private, max-age=31536000, immutable"],
+    ["", "private, no-cache", "private, no-cache"],
     ["/*\n Cache-Control: public, max-age=60", "private, max-age=60", "private, max-age=60"],
     ["/*.3f9a2c1b.js\n Cache-Control: public, max-age=60", "private, no-cache", "private, max-age=60"],
     ["/members/*\n Cache-Control: public, max-age=60", "public, max-age=60", "public, max-age=60"],

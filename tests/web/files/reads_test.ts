@@ -374,27 +374,26 @@ testWithNet("Cache-Control has the configured value", async () => {
   assertEquals((await site.ask("/a")).header("cache-control"), "max-age=60");
 });
 
-testWithNet("browsers keep hashed assets for a year, without any setting", async () => {
+testWithNet("a hash in a name does not change how long a file is cached", async () => {
   const name = "assets/app.3f9a2c1b.js";
   const files = { [name]: "let a;\n".repeat(1000), "assets/app.js": "abc", "404.html": "none" };
-  const cases: readonly [WebOptions, string, string][] = [
-    [{}, "public, max-age=31536000, immutable", "no-cache"],
-    [{ isPrivate: true }, "private, max-age=31536000, immutable", "private, no-cache"],
-    // `--cache-control` applies to every file, hashed or not.
-    [{ cacheControl: "max-age=60" }, "max-age=60", "max-age=60"],
+  const cases: readonly [WebOptions, string][] = [
+    [{}, "no-cache"],
+    [{ isPrivate: true }, "private, no-cache"],
+    [{ cacheControl: "max-age=60" }, "max-age=60"],
   ];
-  for (const [options, hashed, others] of cases) {
+  for (const [options, caching] of cases) {
     await using site = await openSiteAsOwner(options, files);
     const target = `/${name}`;
     const etag = (await site.ask(target)).header("etag") ?? "";
     const requests: readonly [HttpRequest, number, string][] = [
-      [{ target }, 200, hashed],
-      [{ target, method: "HEAD" }, 200, hashed],
-      [{ target, headers: { "Accept-Encoding": "gzip, identity;q=0" } }, 200, hashed],
-      [{ target, headers: { "Range": "bytes=0-1" } }, 206, hashed],
-      [{ target, headers: { "If-None-Match": etag } }, 304, hashed],
-      [{ target: "/assets/app.js" }, 200, others],
-      [{ target: "/assets/app.00c0ffee.js" }, 404, options.isPrivate ? others : "no-cache"],
+      [{ target }, 200, caching],
+      [{ target, method: "HEAD" }, 200, caching],
+      [{ target, headers: { "Accept-Encoding": "gzip, identity;q=0" } }, 200, caching],
+      [{ target, headers: { "Range": "bytes=0-1" } }, 206, caching],
+      [{ target, headers: { "If-None-Match": etag } }, 304, caching],
+      [{ target: "/assets/app.js" }, 200, caching],
+      [{ target: "/assets/app.00c0ffee.js" }, 404, options.isPrivate ? caching : "no-cache"],
     ];
     for (const [request, status, expected] of requests) {
       const answer = await site.ask(request);
