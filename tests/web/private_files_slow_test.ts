@@ -66,7 +66,7 @@ const ways: readonly (readonly [string, HttpRequest["headers"]?, WebOptions?])[]
   ["/app/route", { ...atSite, "Accept": "text/html" }, { domains, spa: true }],
   ["/none.png", atSite, { domains }],
   [`/vault/data/${pack}`, restic],
-  ["/vault/gone.3f9a2c1b.png"],
+  ["/vault/gone.3f9a2c1b.css"],
   ["/vault/a.txt", { "Cookie": `ring_preview=${preview}` }],
   ["/open/instead", { "Cookie": `ring_preview=${preview}` }],
   ["/_ring/at/2300-01-01/vault/a.txt"],
@@ -91,8 +91,8 @@ async function openVault(options: WebOptions): Promise<{ site: OpenSite; key: st
       more: withFacts(undefined, { acl: "private" }),
     });
   }
-  backend.put("vault/gone.3f9a2c1b.png", hidden);
-  backend.delete("vault/gone.3f9a2c1b.png", { at: Date.now(), what: "sync vault/" });
+  backend.put("vault/gone.3f9a2c1b.css", hidden);
+  backend.delete("vault/gone.3f9a2c1b.css", { at: Date.now(), what: "sync vault/" });
   const until = Date.now() + 60_000;
   backend.previews.set(preview, { files: [], until, isPublished: () => false });
   const key = { name: "reader", write: [], read: ["open/"], nonce: crypto.randomUUID() };

@@ -1,14 +1,12 @@
 /**
  * Hashed names: tells whether a build tool has put a hash of the content into the name of a file, as in
- * `app.3f9a2c1b.js` or `index-BcD3_x9Z.css`. Three decisions depend on it:
+ * `app.3f9a2c1b.js` or `index-BcD3_x9Z.css`. Some hashes look like words, as in `theme-DarkMode.css`, so there is a
+ * strict and a generous test:
  *
- * - New content gets a new name, so browsers may keep such a file forever, and never ask again.
- * - Only build tools have made such a file, and pages that are open may still load it after a deploy has deleted it
- *   (`lib/web/files/deleted_assets.ts`). All other files are gone at once.
- * - Each build replaces such files, so a backup does not count them as lost.
- *
- * So a name that a person may have chosen does not count as hashed, although some hashes look like
- * `theme-DarkMode.css`.
+ * - {@linkcode isHashedName} rejects a name that a person may have chosen. For example, a backup does not count a file
+ *   with a hashed name as lost, because each build replaces it.
+ * - {@linkcode isGeneratedAsset} accepts a name that a tool may have chosen. It decides which files are still sent
+ *   after a deploy has deleted them (`lib/web/files/deleted_assets.ts`).
  */
 
 /** The endings of scripts and styles, and of the files that they load. Documents keep their names. */
@@ -71,6 +69,45 @@ export function isBuildChunk(name: string): boolean {
   return codeEnding.test(name) && (isHashedName(name) || viteChunk.test(name));
 }
 
+/** Scripts, styles, fonts and WebAssembly, also precompressed. Pages do not load source maps. */
+const loadedEnding = /\.(?:[cm]?js|css|wasm|woff2?|ttf|otf|eot)(?:\.br|\.gz)?$/;
+
+/** The folders in which Astro, Next.js, Nuxt, SvelteKit and Blazor choose every name. */
+const generatedFolder = /(?:^|\/)(?:_astro|_next\/static|_nuxt|_app\/immutable|_framework)\//;
+
+/** Four consonants in a row, which few words have. */
+const consonants = /[bcdfghjklmnpqrstvwxz]{4}/i;
+
+/** Whether a file is a script, a style, a font or WebAssembly, and a build tool may have chosen its name. */
+export function isGeneratedAsset(name: string): boolean {
+  const ending = loadedEnding.exec(name);
+  if (ending === null) return false;
+  if (generatedFolder.test(name) || isHashedName(name)) return true;
+  const folders = name.slice(0, ending.index).split("/");
+  const stem = folders.pop() ?? "";
+  // A folder for each build, or a chunk with only a number.
+  if (folders.some((folder) => /^[\da-f]{7,}$/.test(folder) && isRandomHex(folder, true))) return true;
+  if (/^\d+(?:\.|$)/.test(stem)) return true;
+  // The eight characters of Vite and Angular. Where these tools put their chunks, even a word in lower case counts.
+  const [, last = ""] = /[-.]([\w-]{8})(?:\.(?:bundle|chunk|entry|lean|min))?$/.exec(stem) ?? [];
+  if (last !== "" && /(?:^|\/)(?:assets\/[^/]*$|chunk-)/.test(name)) return true;
+  if (/[A-Z\d]|^[-_]|[-_]$/.test(last) || consonants.test(last)) return true;
+  return stem.split(/[-._~]/).some(mayBeHash) || stem.split(".").some(mayBeBase64);
+}
+
+/** Whether a part of a name is hexadecimal, has a digit inside, or is hard to pronounce. */
+function mayBeHash(part: string): boolean {
+  return /^[\da-f]{5,}$/i.test(part) || (part.length >= 6 && /\d[a-z]/i.test(part)) ||
+    (/^[\da-z]{8,}$/.test(part) && consonants.test(part));
+}
+
+/** Whether a text has capitals inside, and does not consist of words and a last number, as `apiKeys2` does. */
+function mayBeBase64(text: string): boolean {
+  if (text.length < 6 || !/.[A-Z]/.test(text)) return false;
+  const pieces = text.replace(/\d+$/, "").match(piecePattern) ?? [];
+  return pieces.some((piece) => piece.length < 2 || !/[aeiouy]/i.test(piece) || consonants.test(piece));
+}
+
 /**
  * Whether a text has letters and digits, and is no date such as `2dec2024`. Only in the names of scripts and the like,
  * they need not alternate: `a1234567` may be the number of a picture.
@@ -111,8 +148,8 @@ function isWords(hash: string): boolean {
   if (!/.[A-Z]/.test(hash) && numbers < 3) return true;
   const known = pieces.filter((piece, index) =>
     index === pieces.length - 1 && /^\d+$/.test(piece) ||
-    // No word has four of these in a row, and people write it either in capitals or not.
-    isWord(piece) && !/[bcdfghjklmnpqrstvwxz]{4}/i.test(piece) && !(/^[A-Z]{5,}$/.test(piece) && /[a-z]/.test(hash))
+    // People write a word either in capitals or not.
+    isWord(piece) && !consonants.test(piece) && !(/^[A-Z]{5,}$/.test(piece) && /[a-z]/.test(hash))
   );
   return known.join("").length >= hash.length - 2;
 }

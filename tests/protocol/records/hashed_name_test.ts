@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { isHashedName } from "../../../lib/protocol/records/hashed_name.ts";
+import { isGeneratedAsset, isHashedName } from "../../../lib/protocol/records/hashed_name.ts";
 
 /** Names from the output of build tools. */
 const hashed = {
@@ -85,4 +85,104 @@ Deno.test("isHashedName() refuses names that people may have chosen", () => {
   for (const [kind, names] of Object.entries(chosen)) {
     assertEquals(names.filter(isHashedName), [], kind);
   }
+});
+
+/** Names from real builds. */
+const built = {
+  "Next.js 16.5 with Turbopack": [
+    "_next/static/chunks/0cz1d0mv5g_q7.js",
+    "_next/static/chunks/0fe34ed--oulk.js",
+    "_next/static/chunks/turbopack-2lihmh2pdnr2x.js",
+    "_next/static/chunks/3zxh9fkze-0bk.css",
+    "_next/static/media/inter.p.1fyt_w4_qmu5a.woff2",
+    "_next/static/media/calc.3koq566evqjoh.wasm",
+    "_next/static/ywmH0Ssov3ZwE-CvCme5h/_buildManifest.js",
+  ],
+  "Next.js 16.5 with webpack": [
+    "_next/static/chunks/app/layout-40717934199799db.js",
+    "_next/static/chunks/392.00bd521411dcf174.js",
+    "_next/static/css/d651d0ffa5c9f888.css",
+    "_next/static/media/c7e253913721e560.p.woff2",
+  ],
+  "Nuxt 4.8": [
+    "_nuxt/CirkaAQR.js",
+    "_nuxt/kTwtI-Ep.js",
+    "_nuxt/c_Kj5pqd.js",
+    "_nuxt/error-404.DpKY_dMl.css",
+    "_nuxt/inter.D2B_IOF7.woff2",
+  ],
+  "Angular 22.3": [
+    "chunk-BKeorivm.js",
+    "chunk-D1-tcexc.js",
+    "chunk-_bz9hFZn.js",
+    "main-UUR73GQC.js",
+    "styles-66NOJE2E.css",
+    "media/inter-TFRHJTJC.woff2",
+  ],
+  "Vite 8.4": [
+    "assets/p93-CANZEXUY.js",
+    "assets/p252-Daicfy7H.js",
+    "assets/p10-DsdgjpM-.js",
+    "assets/index-CTnqq__3.css",
+    "assets/inter-CCwIh0ET.woff2",
+    "assets/calc-CADkFJU1.wasm",
+  ],
+  "Astro 7.5": ["_astro/index.astro_astro_type_script_index_0_lang.GJif8gia.js", "_astro/index.DjxZcZAf.css"],
+  "Material for MkDocs 9.7.6": [
+    "assets/stylesheets/main.484c7ddc.min.css",
+    "assets/stylesheets/palette.ab4e12ef.min.css",
+    "assets/javascripts/bundle.79ae519e.min.js",
+    "assets/javascripts/workers/search.2c215733.min.js",
+  ],
+};
+
+Deno.test("isGeneratedAsset() accepts the scripts, styles, fonts and WebAssembly of real builds", () => {
+  for (const [tool, names] of Object.entries(built)) {
+    assertEquals(names.filter((name) => !isGeneratedAsset(name)), [], tool);
+  }
+});
+
+Deno.test("isGeneratedAsset() accepts hashes that look like words or numbers, or have another length or place", () => {
+  const names = [
+    "bundle.82217815.min.js",
+    "theme-DarkMode.css",
+    "index.deadbeef.js",
+    "a-qzkfhwbe.js",
+    "assets/a-melwiina.js",
+    "chunk-melwiina.js",
+    "js/LbrDW-Wl.js",
+    "a-9kBg_aPLww79.js",
+    "app.3f9a2.mjs",
+    "787.bundle.js",
+    "3f9a2c1/app.js",
+    "a-CVYKr8x9.eot",
+    "a.3f9a2c1b.wasm.br",
+  ];
+  assertEquals(names.filter((name) => !isGeneratedAsset(name)), []);
+});
+
+Deno.test("isGeneratedAsset() refuses plain names, and all pictures and documents", () => {
+  const names = [
+    "app.js",
+    "config.js",
+    "firebaseConfig.js",
+    "apiKeys2.js",
+    "secrets2024.js",
+    "js/config-internal.js",
+    "assets/config.js",
+    "app.controller.js",
+    "config.production.js",
+    "my-api-keys.js",
+    "jquery-3.7.1.min.js",
+    "OpenSans-Regular.woff2",
+    "site2024/keys.js",
+    "assets/index-CyAPPqA4.js.map",
+    "_nuxt/builds/latest.json",
+    "media/passport-ODCX6D2W.svg",
+    "_astro/hero.BSdnepM0.png",
+    "_next/static/media/passport.70c57f0f.svg",
+    "a.3f9a2c1b.mp4",
+    "a.3f9a2c1b.csv.gz",
+  ];
+  assertEquals([...names, ...chosen.documents].filter(isGeneratedAsset), []);
 });

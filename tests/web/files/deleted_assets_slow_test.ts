@@ -1,4 +1,4 @@
-/** Scripts, styles, fonts and pictures that a deploy has deleted stay available to visitors for a while. */
+/** Scripts, styles and fonts that a deploy has deleted stay available to visitors for a while. */
 import { assertEquals } from "@std/assert";
 import { brotliDecompressSync } from "node:zlib";
 import { sha256Of } from "../../../lib/storage/body.ts";
@@ -11,11 +11,14 @@ const hour = 3_600_000;
 const sync = "sync site/ --to docs/";
 const script = "chunk-3f9a2c1b.js";
 
-testWithNet("a file with a hash in its name is sent for a day after a deploy", async () => {
+testWithNet("a chunk with a generated name is sent for a day after a deploy", async () => {
   const kept = [
     { name: script },
     { name: "assets/a-BcD3xQ9Z.css", at: Date.now() - 23 * hour },
     { name: "fonts/a.3f9a2c1b.woff2", what: "publish 5f0c9a41be77" },
+    ...["_next/static/chunks/0cz1d0mv5g_q7.js", "bundle.82217815.min.js", "calc-CADkFJU1.wasm"].map((name) => ({
+      name,
+    })),
   ];
   const gone = [
     { name: "old.3f9a2c1b.js", at: Date.now() - 25 * hour },
@@ -23,6 +26,8 @@ testWithNet("a file with a hash in its name is sent for a day after a deploy", a
       name,
     ) => [{ name }, { name: `undone/${name}`, what: "undo 2al7ix8z2s" }]),
     { name: `${script}.map` },
+    { name: "passport.3f9a2c1b.jpg" },
+    { name: "_next/static/media/passport.03p_ozflbxbxk.svg" },
     { name: "deleted.3f9a2c1b.js", what: "delete deleted.3f9a2c1b.js" },
     { name: "purged.3f9a2c1b.js", what: "purge purged.3f9a2c1b.js" },
     { name: "dav.3f9a2c1b.js", what: "WebDAVFS" },
@@ -128,8 +133,8 @@ testWithNet("programs do not see a deleted script in its folder", async () => {
 });
 
 for (const verb of ["undo", "restore / --at"]) {
-  testWithoutSite(`ring ${verb} ends a picture at once, unless a deploy has put it`, async (owner) => {
-    const [deployed, mistake] = ["a.3f9a2c1b.jpg", "b.3f9a2c1b.jpg"];
+  testWithoutSite(`ring ${verb} ends a script at once, unless a deploy has put it`, async (owner) => {
+    const [deployed, mistake] = ["a.3f9a2c1b.js", "b.3f9a2c1b.js"];
     owner.save({ [`site/${deployed}`]: "a", [mistake]: "b" });
     await owner.run(`put ~/${mistake} --as index.html`);
     const statusAfter = async (command: string, name: string) => {
@@ -143,18 +148,40 @@ for (const verb of ["undo", "restore / --at"]) {
   });
 }
 
+testWithNet("a script that two servers have deleted is sent only if both did that in a deploy", async () => {
+  for (const [first, status] of [[sync, 200], [`delete ${script}`, 404]] as const) {
+    await using site = await openSite({}, { [script]: "a" });
+    for (const what of [first, sync]) site.backend.delete(script, { at: Date.now(), what });
+    const answer = await site.ask(`/${script}`);
+    assertEquals([answer.status, answer.text === "a"], [status, status === 200]);
+  }
+});
+
+for (const [command, status] of [["sync ~/site/", 200], [`delete ${script}`, 404]] as const) {
+  testWithoutSite(`ring ${command} gives ${status} again after an undo of its undo`, async (owner) => {
+    owner.save({ "site/index.html": "a", [`site/${script}`]: "b" });
+    await owner.run("sync ~/site/");
+    owner.save({ [`site/${script}`]: undefined });
+    await owner.run(command);
+    assertEquals(await owner.send({ target: `/${script}` }), status);
+    const { json } = await owner.run("undo");
+    await owner.run(`undo ${json?.undo}`);
+    assertEquals([await owner.names(), await owner.send({ target: `/${script}` })], [["index.html"], status]);
+  });
+}
+
 for (const [closed, opened] of [["s/", "s/"], ["/", "s/"], ["/", "/"]]) {
   testWithoutSite(
-    `ring public ${opened} does not open a picture that was deleted in the private ${closed}`,
+    `ring public ${opened} does not open a script that was deleted in the private ${closed}`,
     async (owner) => {
-      owner.save({ "site/index.html": "a", "site/kid.3f9a2c1b.jpg": "b" });
+      owner.save({ "site/index.html": "a", "site/kid.3f9a2c1b.js": "b" });
       await owner.set(`private ${closed}`);
       await owner.run("sync ~/site/ --to s/");
-      owner.save({ "site/kid.3f9a2c1b.jpg": undefined });
+      owner.save({ "site/kid.3f9a2c1b.js": undefined });
       await owner.run("sync ~/site/ --to s/ --yes");
       await owner.set(`public ${opened}`);
       const statusOf = (target: string) => owner.send({ target, headers: { "Authorization": "" } });
-      assertEquals([await statusOf("/s/index.html"), await statusOf("/s/kid.3f9a2c1b.jpg")], [200, 404]);
+      assertEquals([await statusOf("/s/index.html"), await statusOf("/s/kid.3f9a2c1b.js")], [200, 404]);
     },
   );
 }

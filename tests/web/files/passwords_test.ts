@@ -371,14 +371,14 @@ testWithNet("without a secret, nobody can take back the passwords over HTTP", as
   assertRefused(await site.ask("/a.txt"), 401, "the file is still protected");
 });
 
-testWithNet("a picture that a sync has deleted, with its password, does not become public", async () => {
-  await using site = await openSite({}, { ...files, "members/a.3f9a2c1b.png": hidden, "b.3f9a2c1b.png": "open" });
+testWithNet("a style that a sync has deleted, with its password, does not become public", async () => {
+  await using site = await openSite({}, { ...files, "members/a.3f9a2c1b.css": hidden, "b.3f9a2c1b.css": "open" });
   const deletion = { at: Date.now(), what: "sync site/" };
-  site.backend.delete("b.3f9a2c1b.png", deletion);
+  site.backend.delete("b.3f9a2c1b.css", deletion);
   site.backend.put("_headers", "/*\n X-A: 1");
-  site.backend.delete("members/a.3f9a2c1b.png", deletion);
-  assertEquals((await site.ask("/b.3f9a2c1b.png")).text, "open");
-  assertRefused(await site.ask("/members/a.3f9a2c1b.png"), 404, "a deleted picture");
+  site.backend.delete("members/a.3f9a2c1b.css", deletion);
+  assertEquals((await site.ask("/b.3f9a2c1b.css")).text, "open");
+  assertRefused(await site.ask("/members/a.3f9a2c1b.css"), 404, "a deleted style");
 });
 
 testWithNet("without a secret, a signed request gets no protected files either", async () => {
