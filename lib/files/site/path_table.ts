@@ -21,10 +21,10 @@ const pathLengthMax = 4096;
 export type Captures = Readonly<Record<string, string>>;
 
 /** Replaces `:name` and `:splat` in a text by what they have matched, percent-encoded. Other names stay. */
-export function fillIn(text: string, captures: Captures): string {
+export function fillIn(text: string, captures: Captures, encode = encodeReference): string {
   return text.replace(/:([A-Za-z]\w*)/g, (text, name: string) => {
     const isKnown = Object.hasOwn(captures, name);
-    return isKnown ? encodeReference(captures[name] ?? "") : text;
+    return isKnown ? encode(captures[name] ?? "") : text;
   });
 }
 
@@ -43,6 +43,8 @@ interface Entry<Rule> {
 export interface Match<Rule> {
   readonly rule: Rule;
   readonly captures: Captures;
+  /** Where each capture begins and ends in the path, in its composed form. */
+  readonly spans?: Readonly<Record<string, readonly [number, number] | undefined>> | undefined;
 }
 
 /** The rules of one file, in their order. */
@@ -83,8 +85,8 @@ export class PathTable<Rule> {
       found.push({ rule, order, captures: {} });
     }
     for (const { rule, order, pattern } of this.#patterns) {
-      const groups = pattern?.exec(path)?.groups;
-      if (groups !== undefined) found.push({ rule, order, captures: groups });
+      const { groups, indices } = pattern?.exec(path) ?? {};
+      if (groups !== undefined) found.push({ rule, order, captures: groups, spans: indices?.groups });
     }
     return found.sort((one, other) => one.order - other.order);
   }
@@ -123,7 +125,7 @@ function parsePath(path: string, withBelow: boolean): RegExp | string | { readon
   }
   if (withBelow) return new RegExp(`^${source}(?:/|$)`, "su");
   // `/*.js` is meant for files, not for a folder such as `/next.js/`.
-  return new RegExp(`^${source}${/\*[^/]*$/.test(decoded) ? "" : "/?"}$`, "su");
+  return new RegExp(`^${source}${/\*[^/]*$/.test(decoded) ? "" : "/?"}$`, "dsu");
 }
 
 /** The error for a path such as `/*:`, which people write who know YAML. */

@@ -12,7 +12,17 @@
  * only adds or removes the slash never replaces a file: that redirects to its own address.
  */
 import { isInvalidText } from "../../runtime/text.ts";
-import { fillIn, type LineProblem, notUtf8, PathTable, placeholdersIn, readLines, withoutSlash } from "./path_table.ts";
+import {
+  type Captures,
+  fillIn,
+  type LineProblem,
+  type Match,
+  notUtf8,
+  PathTable,
+  placeholdersIn,
+  readLines,
+  withoutSlash,
+} from "./path_table.ts";
 
 /** The name of the file, in the folder of a site. */
 export const redirectsName = "_redirects";
@@ -59,12 +69,16 @@ export class Redirects {
     this.areForced = areForced;
   }
 
-  /** The result of the first rule for a decoded path that does not redirect to the same path. */
-  find(path: string): Redirect | undefined {
-    for (const { rule, captures } of this.#table.match(path)) {
+  /**
+   * The result of the first rule for a decoded path that does not redirect to the same path. `sent` is that path as the
+   * client has sent it.
+   */
+  find(path: string, sent?: string): Redirect | undefined {
+    for (const match of this.#table.match(path)) {
+      const { rule } = match;
       // Two slashes would begin the name of another host, which the author of a link could choose (open redirect). At
       // the end, `/a/* /a/:splat/` would add one each time.
-      const location = fillIn(rule.location, captures).replace(/^\/{2,}|(?<!\/)\/{2,}(?=[?#]|$)/g, "/");
+      const location = locationOf(match, { path, sent }).replace(/^\/{2,}|(?<!\/)\/{2,}(?=[?#]|$)/g, "/");
       const [from, to] = [path.normalize(), isRedirect(rule) ? pathIn(location) : undefined];
       if (from === to) continue;
       const isOnlySlash = to !== undefined && withoutSlash(from) === withoutSlash(to);
@@ -79,11 +93,50 @@ export function isRedirect({ status }: Pick<Redirect, "status">): boolean {
   return !rewriting.includes(status);
 }
 
-/** The decoded path in a location; `undefined` for a URL, and if it cannot be decoded. */
+/** The destination of a rule. A redirect copies the path as it was sent: another host may tell `%2F` from `/`. */
+function locationOf(match: Match<Redirect>, { path, sent }: { path: string; sent: string | undefined }): string {
+  const { rule, captures, spans } = match;
+  const copied = spans && sent !== undefined && isRedirect(rule) ? capturesAsSent(spans, { path, sent }) : undefined;
+  if (copied === undefined) return fillIn(rule.location, captures);
+  // In the host and in the query, characters such as `@` and `&` would get another meaning.
+  const [, host = "", to = "", query = "", fragment = ""] =
+    /^(\w+:\/\/[^/?#]*)?([^?#]*)([^#]*)(.*)$/.exec(rule.location) ?? [];
+  // A header field has only visible ASCII, and browsers read a backslash as a slash.
+  const copy = (text: string) => fillIn(text, copied, (part) => part.replace(/[^!-~]+|\\/g, encodeURIComponent));
+  return fillIn(host, captures) + copy(to) + fillIn(query, captures) + copy(fragment);
+}
+
+/** One character of a path as it was sent. The group has an empty or `.` segment, which the decoded path lacks. */
+const sentCharacter = /(?<=\/|%2f)((?:\.|%2e)?(?:\/|%2f|$))|%[c-f].(?:%[89ab].)+|%..|./gisu;
+
+/** Finds the captures of a decoded path in the path that was sent; `undefined` if that is another path. */
+function capturesAsSent(
+  spans: NonNullable<Match<Redirect>["spans"]>,
+  { path, sent }: { path: string; sent: string },
+): Captures | undefined {
+  if (pathIn(sent) !== path.normalize()) return undefined;
+  // For each position in the decomposed path, where it is in `sent`. Only that form can be counted character by character.
+  const offsets = [0];
+  for (const { 0: text, 1: skipped, index } of sent.matchAll(sentCharacter)) {
+    const length = skipped === undefined ? decodeURIComponent(text).normalize("NFD").length : 0;
+    for (let count = 0; count < length; count++) offsets.push(index + text.length);
+  }
+  offsets[offsets.length - 1] = sent.length;
+  const offsetOf = (at: number) => offsets[path.normalize().slice(0, at).normalize("NFD").length];
+  return Object.fromEntries(
+    Object.entries(spans).map(([name, [start, end] = [0, 0]]) => {
+      const text = sent.slice(offsetOf(start), offsetOf(end));
+      // `:name` is one segment, without the skipped ones around it.
+      return [name, name === "splat" ? text : text.split("/").find((part) => part !== "" && part !== ".") ?? ""];
+    }),
+  );
+}
+
+/** The decoded path in a location, without empty and `.` segments; `undefined` if it cannot be decoded. */
 function pathIn(location: string): string | undefined {
   const [path = ""] = location.split(/[?#]/, 1);
   try {
-    return decodeURIComponent(path).normalize();
+    return decodeURIComponent(path).normalize().replace(/(?<=\/)\.?(?:\/|$)/g, "");
   } catch {
     return undefined;
   }

@@ -10,6 +10,8 @@
  * A file gets the fields of all rules for its path. If several rules set the same field, the longest path decides. `!`
  * removes a field that a shorter path has set. `:name` and `:splat` in a value stand for what the path has matched.
  *
+ * `Content-Encoding` says that the files at a path are stored compressed (`lib/web/files/representation.ts`).
+ *
  * `Basic-Auth` is not sent as a header field. It has the names and passwords of the users who may read the files below
  * a path, as on Netlify:
  *
@@ -46,7 +48,7 @@ const tooManyPlaceholders = `the values use :name and :splat more than ${placeho
 
 /** Fields that follow from the file and the connection. Another value would break them. */
 const reserved: ReadonlySet<string> = new Set([
-  ...["accept-ranges", "age", "allow", "alt-svc", "connection", "content-encoding"],
+  ...["accept-ranges", "age", "allow", "alt-svc", "connection"],
   ...["content-length", "content-range", "date", "etag", "keep-alive", "last-modified"],
   ...["proxy-authenticate", "repr-digest", "te", "trailer", "transfer-encoding", "upgrade", "vary"],
   ...["www-authenticate"],
@@ -87,6 +89,8 @@ export class SiteHeaders {
   readonly #withColon = new PathTable<Rule>();
   /** The last results of `find`, by path. */
   readonly #found = new BoundedMap<string, ReplyFields>(keptMax);
+  /** Whether a rule sets `Content-Encoding`. */
+  readonly #hasCodings: boolean;
   /** Whether a rule with passwords has a final slash. */
   readonly #hasFolderRules: boolean;
   /** The paths of the rules that ask for a password. */
@@ -159,6 +163,7 @@ export class SiteHeaders {
     this.passwordRules = new Set(usable.flatMap(({ path, users }) => users ? `${path} ${users.toSorted()}` : []));
     this.problems = problems;
     this.hasFields = usable.some(({ fields, hasColon }) => fields.size > 0 && !hasColon);
+    this.#hasCodings = usable.some(({ fields }) => fields.has("Content-Encoding"));
     this.flaw = flaws[0];
     this.lockedLine = usable.find(({ users }) => users?.length === 0)?.line;
     this.stackedLine = usable.find(({ line, path, hasColon }, index) => {
@@ -181,6 +186,12 @@ export class SiteHeaders {
     if (Object.values(fields).join("").length > keptLengthMax) return fields;
     this.#found.set(path, fields);
     return fields;
+  }
+
+  /** The `Content-Encoding` for a decoded path. */
+  codingOf(path: string): "br" | "gzip" | undefined {
+    const coding = this.#hasCodings ? this.find(path)["Content-Encoding"] : undefined;
+    return coding === "br" || coding === "gzip" ? coding : undefined;
   }
 
   #find(path: string): ReplyFields {
@@ -364,6 +375,10 @@ function addField({ fields }: Rule, line: string): string | undefined {
   if (reason !== undefined) return `${field} is not possible: ${reason}`;
   if (!/^[\t\x20-\x7e]+$/.test(value)) return "the value has to be visible ASCII characters";
   const name = canonicalName(field);
+  if (name === "Content-Encoding") {
+    if (!/^(?:br|gzip)$/i.test(value)) return `${field} has to be gzip or br`;
+    return void fields.set(name, value.toLowerCase());
+  }
   const before = fields.get(name);
   fields.set(name, before === undefined ? value : `${before}, ${value}`);
   return undefined;

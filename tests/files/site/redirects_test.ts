@@ -54,6 +54,47 @@ Deno.test("a visitor cannot redirect to another host with the text that * matche
   }
 });
 
+testWithNet("a redirect copies the path as it came", async () => {
+  const _redirects = `
+/at/*         /u/:splat
+/far/*        https://example.org/:splat
+/café/:id/*   /c/:splat/:id
+/p-*.html     /p/:splat
+/top*         /:splat
+/host*        https://example.org:splat
+/find/*       /search/:splat?q=:splat#:splat
+/slash/*      /slash/:splat/
+/files/*      /:splat  200`;
+  await using site = await openSite({}, { _redirects, "a@b/c": "file" });
+  const cases = {
+    "/at/@ada": "/u/@ada",
+    "/at/%40ada?x=%2f": "/u/%40ada?x=%2f",
+    "/at/a,b;c=d+e:splat$&": "/u/a,b;c=d+e:splat$&",
+    "/at": "/u/",
+    "/at/": "/u/",
+    "/at//": "/u/",
+    "//%61t/%7e/": "/u/%7e/",
+    "http://ring.test/at/@ada": "/u/@ada",
+    "/far/a%2Fb": "https://example.org/a%2Fb",
+    "/far/https://a//b": "https://example.org/https://a//b",
+    "/far/a%3Fb%23c%25": "https://example.org/a%3Fb%23c%25",
+    "/caf%C3%A9/@1/%F0%9F%99%82": "/c/%F0%9F%99%82/@1",
+    "/cafe%CC%81//u%CC%88/e%cc%81": "/c/e%cc%81/u%CC%88",
+    "/p-a,b%2Ehtml": "/p/a,b",
+    "/top//example.org": "/example.org",
+    "/top/%2Fexample.org": "/%2Fexample.org",
+    "/host@example.net": "https://example.org%40example.net",
+    "/find/a&b": "/search/a&b?q=a%26b#a&b",
+    "/slash/a//b": "/slash/a//b/",
+    "/slash/a//b/": undefined,
+    "/top/\\example.org": undefined,
+  };
+  for (const [target, location] of Object.entries(cases)) {
+    assertEquals((await site.ask(target)).header("location"), location, target);
+  }
+  assertEquals((await site.ask("/files/a%40b%2Fc")).text, "file");
+});
+
 Deno.test("a rule applies with and without a slash at the end of the path", () => {
   const redirects = new Redirects("/a/ /b\n/:year/:month/:title/ /:title\n/c/*/ /d/:splat");
   const cases = { "/a": "/b", "/2024/05/x": "/x", "/c": "/d/", "/c/x": "/d/x" };

@@ -66,6 +66,7 @@ Deno.test("each line of _headers that cannot be used is named", () => {
     ["Content-Length: 1", "the server itself sets Content-Length"],
     ["transfer-encoding: chunked", "the server itself sets transfer-encoding"],
     ["Connection: close", "the server itself sets Connection"],
+    ["Content-Encoding: zstd", "Content-Encoding has to be gzip or br"],
     ["ETag: x", "the server itself sets ETag"],
     ["Location: /b", "Location is not possible: use _redirects"],
     ["Basic-Auth: ada:secret grace", wrongPasswords],
