@@ -151,7 +151,8 @@ for (const verb of ["undo", "restore / --at"]) {
 testWithNet("a script that two servers have deleted is sent only if both did that in a deploy", async () => {
   for (const [first, status] of [[sync, 200], [`delete ${script}`, 404]] as const) {
     await using site = await openSite({}, { [script]: "a" });
-    for (const what of [first, sync]) site.backend.delete(script, { at: Date.now(), what });
+    site.backend.delete(script, { at: Date.now() - hour, what: first });
+    site.backend.delete(script, { at: Date.now(), what: sync });
     const answer = await site.ask(`/${script}`);
     assertEquals([answer.status, answer.text === "a"], [status, status === 200]);
   }
