@@ -62,22 +62,26 @@ for (const [coding, ending, compress] of [["gzip", "gz", gzipSync], ["br", "br",
     for (const [name, bytes, type] of cases) {
       const ask = async (headers: Record<string, string>, method = "GET") => {
         const { status, header, body } = await site.ask({ target: `/${name}`, method, headers });
-        return [status, header("content-encoding"), header("content-type"), header("content-length"), [...body]];
+        return [status, header("content-encoding"), header("content-type"), header("content-length"), body.toHex()];
       };
       const head = [200, coding, type, `${bytes.length}`];
       for (const accepted of ["gzip, br", "identity", `${coding}, identity;q=0`]) {
-        assertEquals(await ask({ "Accept-Encoding": accepted }), [...head, [...bytes]]);
+        assertEquals(await ask({ "Accept-Encoding": accepted }), [...head, bytes.toHex()]);
       }
-      assertEquals(await ask({}, "HEAD"), [...head, []]);
+      assertEquals(await ask({}, "HEAD"), [...head, ""]);
       const etag = (await site.ask(`/${name}`)).header("etag") ?? "";
-      assertEquals(await ask({ "Range": "bytes=2-4", "If-Range": etag }), [206, coding, type, "3", [
-        ...bytes.slice(2, 5),
-      ]]);
-      assertEquals(await ask({ "Range": "bytes=0-0,9-9" }), [...head, [...bytes]]);
+      assertEquals(await ask({ "Range": "bytes=2-4", "If-Range": etag }), [
+        206,
+        coding,
+        type,
+        "3",
+        bytes.slice(2, 5).toHex(),
+      ]);
+      assertEquals(await ask({ "Range": "bytes=0-0,9-9" }), [...head, bytes.toHex()]);
       assertEquals((await ask({ "Range": "bytes=999999-" })).slice(0, 2), [416, undefined]);
       assertEquals((await ask({ "If-None-Match": etag, "Accept-Encoding": coding }))[0], 304);
       // Programs for WebDAV would unpack it.
-      assertEquals(await ask({ "Depth": "0" }), [200, undefined, type, `${bytes.length}`, [...bytes]]);
+      assertEquals(await ask({ "Depth": "0" }), [200, undefined, type, `${bytes.length}`, bytes.toHex()]);
     }
   });
 
@@ -97,7 +101,7 @@ for (const [coding, ending, compress] of [["gzip", "gz", gzipSync], ["br", "br",
     }
     for (const [target, text] of [["/packed/", script], ["/packed/none", "none"]] as const) {
       const { header, body } = await site.ask({ target, headers: { "Accept-Encoding": "br, gzip" } });
-      assertEquals([header("content-encoding"), [...body]], [coding, [...pack(text)]]);
+      assertEquals([header("content-encoding"), body.toHex()], [coding, pack(text).toHex()]);
     }
     // A preview asks like this for a page that gets its bar.
     const unpacked = await site.ask({ target: "/packed/", headers: { "Accept-Encoding": "identity" } });
