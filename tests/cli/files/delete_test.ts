@@ -11,16 +11,18 @@ testWithoutSite("an empty private folder is found, and its name stays private", 
   await owner.assertFiles({ private: ["tax/a.txt"] });
 });
 
-testWithoutSite("a deploy and a deletion name the purge for a picture that visitors still get", async (owner) => {
-  const [picture, script] = ["scan.3f9a2c1b.png", "app.3f9a2c1b.js"];
-  owner.save({ "site/index.html": "page", [`site/${picture}`]: "picture", [`site/${script}`]: "script" });
-  await owner.run("sync ~/site/");
-  owner.save({ [`site/${script}`]: undefined });
-  assertEquals((await owner.run("sync ~/site/")).output.includes("ring purge"), false);
-  owner.save({ [`site/${picture}`]: undefined });
-  const advice = /visitors may still get .*`ring purge scan.3f9a2c1b.png` removes it at once/;
-  assertMatch((await owner.run("sync ~/site/")).output, advice);
-  const context = owner.context();
-  await assertRejects(() => deleteFiles(context, { names: [picture], yes: false }), Error, "no server has a file");
-  assertMatch(context.output, advice);
-});
+testWithoutSite(
+  "a deletion names the purge for a chunk that visitors still get, and not for a picture",
+  async (owner) => {
+    const [picture, script] = ["scan.3f9a2c1b.png", "bundle.82217815.min.js"];
+    owner.save({ "site/index.html": "page", [`site/${picture}`]: "picture", [`site/${script}`]: "script" });
+    await owner.run("sync ~/site/");
+    owner.save({ [`site/${script}`]: undefined, [`site/${picture}`]: undefined });
+    assertEquals((await owner.run("sync ~/site/ --yes")).output.includes("ring purge"), false);
+    for (const name of [script, picture]) {
+      const context = owner.context();
+      await assertRejects(() => deleteFiles(context, { names: [name], yes: false }), Error, "no server has a file");
+      assertEquals(context.output.includes(`\`ring purge ${name}\` removes it at once`), name === script);
+    }
+  },
+);
