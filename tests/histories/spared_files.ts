@@ -4,7 +4,7 @@
  * 1. A deploy deletes the files that it had before, also unchanged, and that are gone.
  * 2. It spares all other files in the folder of an inner deploy, in a private ring, and in a place that is private, or
  *    that a mirror, a link or a program has made.
- * 3. In the site's folder, it spares only the folders of inner deploys and of mirrors.
+ * 3. In the site's folder, it spares only the folders of inner deploys and of mirrors, and the files of links.
  * 4. It names the public files that it spares.
  *
  * The model follows who has put each file. Where the manual leaves open whether a place is such a one, a deploy may
@@ -18,10 +18,10 @@ import type { Scene } from "./steps/step.ts";
 import type { View } from "./view.ts";
 
 /**
- * The owner of a file: the deploy of a folder, or a person with a mirror or a link. `either` stands for cases that the
+ * The owner of a file: the deploy of a folder, a `person` with a mirror, or a `link`. `either` stands for cases that the
  * manual leaves open. All other files have none of these.
  */
-export type PutBy = `deploy ${string}` | "person" | "either" | undefined;
+export type PutBy = `deploy ${string}` | "person" | "link" | "either" | undefined;
 
 /** The kinds of steps that remove no folder. */
 const keepingKinds: ReadonlySet<string> = new Set(
@@ -44,15 +44,20 @@ export function putByAfter(write: Write | undefined, { replaced, ended, person, 
   if (isDeploy(putBy)) return putBy;
   // A program may be saving the file that it has just deleted.
   const last = replaced ? undefined : ended.findLast((version) => version.name === name)?.putBy;
-  const fresh = last === "person" || last === "either" ? "either" : undefined;
+  const fresh = isPersonal(last) || last === "either" ? "either" : undefined;
   if (isRestored) return source?.putBy ?? (isDeploy(before) ? undefined : before ?? fresh);
   // A copy may replace a file, or follow its deletion. An older version may have been another one's.
   const isMixed = source !== undefined && (before !== undefined || source.endedAt !== undefined);
-  if (isMixed) return before === source.putBy && before === "person" ? before : "either";
+  if (isMixed) return before === source.putBy && isPersonal(before) ? before : "either";
   const copied = isDeploy(source?.putBy) ? undefined : source?.putBy;
   const isByLink = person.link !== undefined && content !== replaced?.content;
-  const own = isByLink ? "person" : person.link === undefined ? putBy : "either";
+  const own = isByLink ? "link" : person.link === undefined ? putBy : "either";
   return before ?? (isByLink ? copied ?? own : own ?? copied) ?? fresh;
+}
+
+/** Whether a mirror or a link owns a file. */
+function isPersonal(putBy: PutBy): boolean {
+  return putBy === "person" || putBy === "link";
 }
 
 /** Whether a deploy owns a file. */
@@ -97,12 +102,13 @@ export function planDeletions(
     const { putBy } = model.files.get(name) ?? {};
     // A mounted bucket stores no owners: all of the folder that the user has named is the deploy's.
     const counts = (place: string) => !name.startsWith(mountedFolder) || place.length > to.length;
-    const isClaimed = (putBy === "person" && !isInSite) ||
+    const isClaimed = putBy === "link" || (putBy === "person" && !isInSite) ||
       claimed.some((place) => isWithin(name, place) && counts(place));
     if (isDeploy(putBy) && `deploy ${to}`.startsWith(putBy ?? "")) deleted.push({ name });
     else if (isClaimed && putBy !== "either") spares.push(name);
     else if (isInSite) {
-      deleted.push({ name, optional: isClaimed || mayBeMirrored(name, { model, to }) ? "sparedInSite" : undefined });
+      const optional = isClaimed || mayBeMirrored(name, { model, to }) ? "sparedInSite" : undefined;
+      deleted.push({ name, optional: optional ?? (putBy === "either" ? "either" : undefined) });
     } else {
       deleted.push({ name, optional: putBy === "either" || mayBeClaimed(name, model) ? "sparedElsewhere" : undefined });
     }
@@ -138,7 +144,7 @@ function mayBeMirrored(name: string, { model, to }: { readonly model: Model; rea
 
 /** Whether a mirror or a link may have put a file. */
 export function mayBePersonal({ putBy }: Version): boolean {
-  return putBy === "person" || putBy === "either";
+  return isPersonal(putBy) || putBy === "either";
 }
 
 /** The files that a deploy has to keep, and has deleted, opened, or not mentioned. */

@@ -5,7 +5,7 @@
  * deletes its own files everywhere, and all others unless their place is claimed:
  *
  * - The folder of an inner deploy is claimed.
- * - In the site's folder, only the folder of a mirror is claimed besides that.
+ * - In the site's folder, only the folder of a mirror and the uploads of guests are claimed besides that.
  * - Elsewhere, all that is private is claimed, and all that a mirror, a link or a program has made. The marker of a
  *   folder records that (`isClaiming`). A folder without a marker is claimed by the files in it: mirrors mark only
  *   their own folder, and stored folders may have no marker at all.
@@ -75,7 +75,7 @@ export function spareRule(
     // A mounted bucket does not store who has put a file. There, too, the folder that the user has named is the
     // deploy's.
     const isClaimed = isSite || factOf(record, "mounted")
-      ? above.some((place) => place.length > length)
+      ? above.some((place) => place.length > length) || putByOf(record) === "link"
       : above.length > 0 || privacy.isPrivate === true;
     // No local folder uploads a file such as `.env` by default, so its absence says nothing.
     return isClaimed ? !deletesClaimed : !isSite && selection.isKept(name);

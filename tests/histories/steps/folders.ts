@@ -27,7 +27,7 @@ function chooseDeploy(dice: Dice): Deploy {
   // Most local folders are a site, and have no private life.
   const isSite = dice.chance(0.6);
   const isPersonal = (name: string) =>
-    dice.model.files.get(name)?.putBy === "person" ||
+    ["person", "link"].includes(dice.model.files.get(name)?.putBy ?? "") ||
     dice.model.rules.closedFolders.some((folder) => folder.length > to.length && isWithin(name, folder));
   const same = [...dice.model.files.keys()].filter((name) =>
     isInDeploy(name, to) && !(isSite && isPersonal(name)) && dice.chance(0.6)
