@@ -3,6 +3,8 @@
  * editor. Commands and the web UI leave them out when a whole folder is uploaded. Where no visitor or guest can read the
  * files, they leave out only a few.
  */
+import { isHashedName } from "./hashed_name.ts";
+import { folderAbove } from "./name.ts";
 
 /** Why a file is left out. */
 export type ExclusionReason =
@@ -74,9 +76,44 @@ const patterns: readonly (readonly [ExclusionReason, RegExp])[] = [
   ["conflict", conflictCopy],
   ["packages", /^node_modules$/],
   // Programs look for files in `.well-known` (RFC 8615).
-  // Vite names a chunk after the folder `node_modules/.pnpm/`. Its hash is no word in lower case.
-  ["dotFile", /^\.(?!well-known$|pnpm[-.](?![a-z]{8})[\w-]{8}\.(?:js|css)(?:\.map)?$)/],
+  ["dotFile", /^\.(?!well-known$)/],
 ];
+
+/** Scripts, styles, and their source maps. */
+const codeEnding = /\.(?:m?js|css)(?:\.map)?$/;
+
+/** Vite names a chunk after the folder `node_modules/.pnpm/`. That name is proof enough, even if the hash is like a word. */
+const pnpmChunk = /(?:^|\/)\.pnpm[-.](?![a-z]{8})[\w-]{8}\.(?:js|css)(?:\.map)?$/;
+
+/** The folder in which pnpm keeps the files of all packages. */
+const pnpmFolder = /(?:^|\/)node_modules\/\.pnpm\/$/;
+
+/** A folder that is uploaded. */
+export interface UploadedFolder {
+  /** Its name in the ring: empty, or with a slash at its end. */
+  readonly top: string;
+  /** Whether no visitor or guest can read a name. An open folder in a closed one is a top, too, as `www/` is. */
+  readonly isClosed: (name: string) => boolean;
+  /** Whether it has the file with this name in the ring. */
+  readonly hasFile: (name: string) => boolean;
+}
+
+/**
+ * Whether a file or a folder is the output of a build, and so is uploaded in spite of this reason. `name` is its whole
+ * name in the ring, with a slash at the end for a folder.
+ */
+export function isBuilt(
+  name: string,
+  { reason, top, isClosed, hasFile }: UploadedFolder & { reason: ExclusionReason },
+): boolean {
+  const parent = folderAbove(name);
+  // Expo copies the fonts and pictures of packages to `assets/node_modules/`, with the paths that they have there.
+  if (reason === "packages") {
+    return parent !== top && !isClosed(folderAbove(parent)) && !hasFile(`${parent}package.json`);
+  }
+  if (reason !== "dotFile") return false;
+  return pnpmFolder.test(name) || pnpmChunk.test(name) || (codeEnding.test(name) && isHashedName(name));
+}
 
 /** How a name is judged. */
 export interface ExclusionOptions {

@@ -6,6 +6,7 @@
  * name of a folder ends in a slash.
  */
 import { Buffer } from "node:buffer";
+import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import ignore, { type Ignore } from "ignore";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
@@ -13,9 +14,11 @@ import {
   type ExclusionReason,
   exclusionReason,
   hasGeneratedSecret,
+  isBuilt,
   isConflictCopy,
   isForNewFiles,
   privateExclusionReason,
+  type UploadedFolder,
 } from "../../protocol/records/excluded_names.ts";
 import { foldersOf, isHeadersFile } from "../../protocol/records/name.ts";
 import { containsSecret, type Fingerprint } from "../../protocol/wire/fingerprint.ts";
@@ -57,6 +60,9 @@ export interface SelectionOptions extends RingAccess {
   readonly isMirror?: boolean;
 }
 
+/** The settings, and the local folder: `hasFile` tells whether it has a file with this name in the ring. */
+type FolderOptions = SelectionOptions & Pick<UploadedFolder, "hasFile">;
+
 /** The things that give access to the ring, and are never uploaded. */
 export interface RingAccess {
   /** The paths of their files. */
@@ -69,11 +75,14 @@ export interface RingAccess {
   readonly fingerprints?: readonly Fingerprint[] | undefined;
 }
 
+/** Files and folders that have so little in common that only a pattern for all names matches them all. */
+const unlikeEntries = ["q", "q/", "Z7 x.y", "Z7 x.y/"];
+
 /** The rules for the files of one folder. */
 export class Selection {
   readonly #prefix: string;
   readonly #scope: Scope;
-  readonly #options: SelectionOptions;
+  readonly #options: FolderOptions;
   readonly #secrets: SecretFiles;
   /**
    * The user's list, by the rules of `.gitignore`. Absent without rules: matching a name takes as long as finding a
@@ -84,7 +93,7 @@ export class Selection {
   readonly #wantedLines: readonly string[];
 
   /** `lines` are those of `.ringignore`. */
-  constructor(lines: readonly string[], options: SelectionOptions) {
+  constructor(lines: readonly string[], options: FolderOptions) {
     const { prefix, scope, secrets } = this.#options = options;
     this.#prefix = prefix.normalize();
     this.#scope = scope;
@@ -105,7 +114,8 @@ export class Selection {
    * @throws {LocalError} if it cannot be read.
    */
   static async read(folder: string, options: SelectionOptions): Promise<Selection> {
-    return new Selection(options.scope === "all" ? [] : await readIgnoreFile(folder), options);
+    const hasFile = (name: string) => existsSync(`${folder}/${name.slice(options.prefix.length)}`);
+    return new Selection(options.scope === "all" ? [] : await readIgnoreFile(folder), { ...options, hasFile });
   }
 
   /** Why a file or a folder is left out because of its name. The caller checks the folders above it. */
@@ -183,16 +193,31 @@ export class Selection {
     return this.#list?.ignored.ignores(this.#pathOf(name)) === true;
   }
 
+  /**
+   * Whether the user's list names all that a folder may have, as `priv/*` does, so that nobody needs to read the folder.
+   * The exceptions `!priv/a.html` and `!*.html` may be meant for its files, but `!.htaccess` is meant for one elsewhere.
+   */
+  ignoresAllIn(folder: string): boolean {
+    if (this.isIgnored(folder)) return true;
+    const path = this.#pathOf(folder);
+    const excepted = this.#wantedLines.map((line) => line.replace(/^!\/?/, "").trimEnd()).map((pattern) =>
+      pattern.startsWith(path) ? pattern.slice(path.length) : pattern.includes("*") ? basename(pattern) : ""
+    );
+    const entries = [...unlikeEntries, ...excepted.filter((pattern) => pattern !== "")];
+    return entries.every((entry) => this.isIgnored(folder + entry.replace(/[*?]+/g, "q")));
+  }
+
   #isPrivate(name: string): boolean {
     return this.#scope === "private" || (this.#scope === "site" && this.#options.isClosed?.(name) === true);
   }
 
   #reasonForLastPart(name: string, isPrivate = this.#isPrivate(name)): ExclusionReason | undefined {
-    const { isMirror = false, hasRepositories } = this.#options;
+    const { isMirror = false, hasRepositories, prefix: top, isClosed = () => false, hasFile } = this.#options;
     const reasonOf = isPrivate ? privateExclusionReason : exclusionReason;
     const isLasting = (isMirror || isPrivate) && name.endsWith("/");
     const reason = reasonOf(basename(name), { isLasting, hasRepositories });
-    if (reason === undefined || !this.isWanted(name)) return reason;
+    if (reason === undefined || isBuilt(name, { reason, top, isClosed, hasFile })) return undefined;
+    if (!this.isWanted(name)) return reason;
     // A line such as `!*.html` is not meant for the losers of conflicts.
     const isLoser = this.#scope === "site" && !isPrivate && isConflictCopy(basename(name));
     return isLoser && !this.#wantedLines.some(isConflictCopy) ? "conflict" : undefined;

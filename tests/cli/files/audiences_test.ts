@@ -122,6 +122,7 @@ testWithoutSite("where the site is /, a mark closes a folder, and a password ope
 
 testAsOwner("a mirror of the whole ring judges each path, also after a rename and a new link", async (owner) => {
   for (const folder of ["www/", "Docs/", "Moved/"]) saveProject(owner, `all/${folder}`);
+  owner.save({ "all/Moved/package.json": "{}" });
   await using mirror = await owner.mirror("~/all --to /");
   // A mirror syncs folders with the names of temporary files everywhere.
   await assertStored(owner, "www/", plain, ["drafts~/a.txt"]);
@@ -133,7 +134,7 @@ testAsOwner("a mirror of the whole ring judges each path, also after a rename an
   owner.save({ "all/Docs/new.kdbx": "n", "all/Docs/new.txt": "n" });
   await mirror.says(/put Docs\/new.txt/);
   await assertStored(owner, "Docs/", plain, hidden, ["new.txt"]);
-  await assertStored(owner, "www/moved/", plain, ["drafts~/a.txt"]);
+  await assertStored(owner, "www/moved/", plain, ["drafts~/a.txt", "package.json"]);
 });
 
 testAsOwner("a private folder with secrets or .git cannot be moved or copied into the site", async (owner) => {

@@ -446,7 +446,7 @@ export class MirroredFolder implements Disposable {
       }
     } catch (error) {
       // One unreadable folder does not stop the scan of the others.
-      notes.reportFailure(folder, error);
+      if (!this.#options.selection.ignoresAllIn(folder)) notes.reportFailure(folder, error);
       this.#passedOver.add(`${folder}/`);
     }
   }

@@ -2,9 +2,10 @@
  * Applies the selection (`lib/sync/folder/selection.ts`) to the names of a mirror, in both directions. Events name
  * single files, so this remembers the reasons of their folders.
  */
+import { existsSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { confidentialIn } from "../../../protocol/records/confidential.ts";
-import { type ExclusionReason, isForNewFiles } from "../../../protocol/records/excluded_names.ts";
+import { type ExclusionReason, isForNewFiles, type UploadedFolder } from "../../../protocol/records/excluded_names.ts";
 import { foldersAbove, foldersOf, foldersOfAll, isWithin, parentOf } from "../../../protocol/records/name.ts";
 import { databaseOf, isLog } from "../../../protocol/records/sqlite_files.ts";
 import { Turns } from "../../../runtime/turn.ts";
@@ -33,7 +34,7 @@ export class MirroredNames {
   readonly #state: MirrorState;
   readonly #ring: MirroredRing;
   readonly #notes: Notes;
-  readonly #options: SelectionOptions;
+  readonly #options: SelectionOptions & Pick<UploadedFolder, "hasFile">;
   #selection: Selection | undefined;
   #version = "";
   #ignored: string;
@@ -59,6 +60,7 @@ export class MirroredNames {
       ...options,
       prefix: "",
       isMirror: true,
+      hasFile: (name) => existsSync(tree.pathOf(name)),
       isClosed: (name) => this.isClosed(name),
       refusesPasswords: (name) => ring.audiences.obeysPasswords(name),
     };
@@ -207,6 +209,11 @@ export class MirroredNames {
   reasonForFolder(name: string): Reason | undefined {
     const reason = this.#reasonFor(name, "/");
     return isOnlyIfNew(reason) && this.#state.hasFolder(name) ? undefined : reason;
+  }
+
+  /** Whether `.ringignore` lists all that a folder may have, as `priv/*` does. */
+  ignoresAllIn(folder: string): boolean {
+    return folder !== "" && this.#selection?.ignoresAllIn(`${folder}/`) === true;
   }
 
   /** Whether a system or an editor has left a file, such as `.DS_Store`. A folder with only such files is empty. */

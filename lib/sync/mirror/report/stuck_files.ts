@@ -153,7 +153,7 @@ export class StuckFiles {
           `to mirror it here, stop its mirror, and delete ${name}/${internalFolder}`,
       };
     }
-    if (rule !== undefined && rule !== "unfinished") return "free";
+    if ((rule !== undefined && rule !== "unfinished") || (isFolder && selection.ignoresAllIn(name))) return "free";
     const found = name === "" ? { type: "folder" } as const : tree.look(name);
     if (found.type === "twin") return { reason: `${name} is not mirrored: ${obstacles.twin}` };
     // Some programs, such as those of WSL, can make such a file.
