@@ -27,15 +27,17 @@ interface Deployed {
 /** The local files of a deploy, with those of other hosts among the excluded ones. */
 export function withoutOtherHosts(deployed: Deployed): LocalFiles {
   const { found } = deployed;
-  const places = placesAmong([...found.files, ...found.excluded, ...found.unreadable], deployed);
+  const { unreadable, unusable = [] } = found;
+  const places = placesAmong([...found.files, ...found.excluded, ...unreadable, ...unusable], deployed);
   if (places.length === 0) return found;
   const stays = (file: Named) => placeOf(file, deployed) === undefined;
-  const unwanted = new Set(found.unreadable.filter((file) => !stays(file)).map(({ path }) => path));
+  const unwanted = new Set([...unreadable, ...unusable].filter((file) => !stays(file)).map(({ path }) => path));
   return {
     ...found,
     failures: found.failures.filter(({ path }) => !unwanted.has(path)),
     files: found.files.filter(stays),
-    unreadable: found.unreadable.filter(stays),
+    unreadable: unreadable.filter(stays),
+    unusable: unusable.filter(stays),
     excluded: [...found.excluded.filter(stays), ...places.map((name) => ({ name, reason: "otherHost" as const }))],
   };
 }

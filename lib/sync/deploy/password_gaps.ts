@@ -105,7 +105,7 @@ export async function assertNoIgnoredPassword(
 }
 
 /** Whether a `_headers` says `! Basic-Auth` for a file, and for no more than the folder `within`. */
-function isDeclaredOpen(name: string, { rules, within }: { rules: PasswordRules; within: string }): boolean {
+export function isDeclaredOpen(name: string, { rules, within }: { rules: PasswordRules; within: string }): boolean {
   return ["", ...foldersAbove(name)].some((folder) => {
     const path = rules.headersIn(folder)?.exceptionFor(`/${name.slice(folder.length)}`)?.path;
     return path !== undefined && (!path.includes("*") || (folder + fixedStartOf(path)).startsWith(within));

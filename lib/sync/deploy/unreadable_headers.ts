@@ -4,7 +4,7 @@ import type { Remote } from "../../client/remote.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { hasWeb } from "../../protocol/internal_files/visited_folder.ts";
 import { isHeadersFile, isWithin } from "../../protocol/records/name.ts";
-import type { LocalFiles, UnreadableFile } from "../folder/local_files.ts";
+import type { LocalFiles, NamedFailure } from "../folder/local_files.ts";
 import { findPrivateAbove } from "../public_places.ts";
 
 /**
@@ -15,9 +15,9 @@ import { findPrivateAbove } from "../public_places.ts";
 export async function findUnreadableHeaders(
   remote: Remote,
   { found, prefix = "" }: { readonly found: LocalFiles; readonly prefix?: string | undefined },
-): Promise<readonly UnreadableFile[]> {
+): Promise<readonly NamedFailure[]> {
   const named = found.wrong.map((failure) => ({ ...failure, name: prefix + basename(failure.path) }));
-  const result: UnreadableFile[] = [];
+  const result: NamedFailure[] = [];
   for (const file of [...found.unreadable, ...named].filter(({ name }) => isHeadersFile(name))) {
     const folder = file.name.slice(0, file.name.lastIndexOf("/") + 1);
     const ruled = found.files.filter(({ name }) =>

@@ -16,9 +16,11 @@ import {
   quoteText,
 } from "../../protocol/records/name.ts";
 import { compareText } from "../../ring/membership/member.ts";
+import { numberText } from "../../runtime/counts.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { ArgumentError, isMissing, LocalError, localFailure, notUtf8Reason } from "../local_error.ts";
 import { type ExcludedFile, ignoreFileName, readConfidential, reasonText } from "./excluded_files.ts";
+import { type FollowedLink, leadsToFolder, realNameOf, resolveLink } from "./folder_links.ts";
 import type { KnownHashes } from "./known_hashes.ts";
 import { isOwnerOnly } from "./owner_only.ts";
 import { ListedPlaces, privateListName } from "./private_list.ts";
@@ -28,6 +30,9 @@ import { readHeaders } from "./site_rule_files.ts";
 
 /** How to upload a file that is refused. */
 const allHint = "add --all if everybody may read it";
+
+/** The most links to folders that a search follows. A few that lead to each other's folders make billions of paths. */
+const followedLinksMax = 20_000;
 
 /** A file to upload. */
 export interface LocalFile {
@@ -52,7 +57,11 @@ export interface LocalFiles {
   /** Files in folders that cannot be uploaded. */
   readonly failures: readonly LocalFailure[];
   /** The files and folders that belong to a site, but cannot be read. A deploy stops for them, and `put` for a `_headers`. */
-  readonly unreadable: readonly UnreadableFile[];
+  readonly unreadable: readonly NamedFailure[];
+  /** The links, invalid names and twins that visitors would miss. They are in `failures` or `skipped`, too. */
+  readonly unusable?: readonly NamedFailure[];
+  /** The names of the files that were found through a link to a folder, each with the innermost link. */
+  readonly linked?: ReadonlyMap<string, FollowedLink>;
   /** A sentence for each thing in a folder that is not a file, such as a broken link. */
   readonly skipped: readonly string[];
   /** Files in folders that do not belong on the web. */
@@ -73,8 +82,8 @@ export interface LocalFailure {
   readonly error: unknown;
 }
 
-/** A file or a folder that cannot be read, with its name in the ring. */
-export interface UnreadableFile extends LocalFailure {
+/** A file or a folder that cannot be uploaded, with its name in the ring. */
+export interface NamedFailure extends LocalFailure {
   readonly name: string;
 }
 
@@ -113,6 +122,8 @@ export interface FindOptions extends Partial<RingAccess> {
   readonly known?: KnownHashes;
   /** By default, the ring is empty, and visitors read everything. */
   readonly destination?: Partial<Destination>;
+  /** Finds out whether the links to folders are followed (`folder_links.ts`). By default, they are skipped. */
+  readonly followsLinks?: () => Promise<boolean>;
   /** The most files in the folders; {@linkcode commandFilesMax} by default. */
   readonly filesMax?: number;
 }
@@ -133,26 +144,40 @@ interface Search {
   readonly files: LocalFile[];
   readonly wrong: LocalFailure[];
   readonly failures: LocalFailure[];
-  readonly unreadable: UnreadableFile[];
+  readonly unreadable: NamedFailure[];
+  readonly unusable: NamedFailure[];
+  readonly linked: Map<string, FollowedLink>;
   readonly skipped: string[];
   readonly excluded: ExcludedFile[];
   readonly ignoredHeaders: Pick<LocalFile, "path" | "name">[];
   /** Files and folders that are left out unless the ring has them already. */
   readonly undecided: UndecidedEntry[];
+  /** The links to folders. They wait until it is known which folders take part. */
+  readonly links: FoundEntry[];
+  /** The normalized names of those folders. */
+  readonly folders: Set<string>;
   readonly listed: ListedPlaces;
   /** The memory of all contents in `files`, in bytes. */
   keptBytes: number;
 }
 
-/** A file or a folder within a folder. */
-interface FoundEntry {
+/** A folder that is searched, or something in it. */
+interface FoundPath {
   readonly path: string;
-  /** The name in the ring. The name of a folder ends in a slash. */
+  /** The name in the ring. The name of a folder, and of a link to one, is empty or ends in a slash. */
   readonly name: string;
-  readonly entry: Deno.DirEntry;
+  /** The folder that the user has named, and its rules. */
+  readonly top: { readonly path: string; readonly name: string };
   readonly selection: Selection;
   /** Present in a folder that would be left out if it were new. */
   readonly published?: Published | undefined;
+  /** The innermost link through which it was found. */
+  readonly link?: FollowedLink | undefined;
+}
+
+/** A file or a folder within a folder. */
+interface FoundEntry extends FoundPath {
+  readonly entry: Deno.DirEntry;
 }
 
 /** An entry that is left out unless the ring has it already. */
@@ -169,7 +194,7 @@ interface Published {
 /**
  * Finds the files at `paths`. A file is named after the last part of its path; files in a folder are named after their
  * paths within that folder, and come in alphabetical order, except those that are only uploaded because the ring has
- * them already.
+ * them already, and those behind links.
  *
  * Where visitors or guests can read them, files in folders that do not belong on the web are left out. A file that is
  * itself among `paths` is included, unless it is confidential: there, that needs `all`.
@@ -194,10 +219,14 @@ export async function findLocalFiles(paths: readonly string[], options: FindOpti
     wrong: [],
     failures: [],
     unreadable: [],
+    unusable: [],
+    linked: new Map(),
     skipped: [],
     excluded: [],
     ignoredHeaders: [],
     undecided: [],
+    links: [],
+    folders: new Set(),
     listed: new ListedPlaces(),
     keptBytes: 0,
   };
@@ -211,8 +240,38 @@ export async function findLocalFiles(paths: readonly string[], options: FindOpti
     }
   }
   await addPublished(search);
+  await addLinks(search, { follows: search.links.length > 0 && await options.followsLinks?.() === true });
   const { places, moved } = search.listed;
-  return { ...search, ...withoutDoubles(search), places: [...places], moved: [...moved] };
+  return { ...search, files: withoutDoubles(search), places: [...places], moved: [...moved] };
+}
+
+/** Adds the files behind the links to folders, or skips the links. */
+async function addLinks(search: Search, { follows }: { readonly follows: boolean }): Promise<void> {
+  // The targets add more links meanwhile.
+  for (const [index, found] of search.links.entries()) {
+    const { path, name, top } = found;
+    if (follows && index >= followedLinksMax) {
+      const count = `more than ${numberText(followedLinksMax)} links to folders, with those behind other links`;
+      throw new ArgumentError(`Nothing was changed, as ${quotePath(top.path)} has ${count}: delete some of them`);
+    }
+    if (follows && isVisited(name, search)) await followLink(found, search);
+    else search.skipped.push(`Skipped ${quotePath(path)}: the link does not lead to a file`);
+    // Each call asks the ring, so it waits for the last of the links that are known.
+    if (index === search.links.length - 1) await addPublished(search);
+  }
+}
+
+/** Adds the files behind one link to a folder, or notes why that is not possible. */
+async function followLink(found: FoundEntry, search: Search): Promise<void> {
+  const { path, name, top, selection } = found;
+  try {
+    const searched = { path: top.path, prefix: top.name, selection, folders: search.folders };
+    const link = resolveLink({ path, name, outer: found.link }, searched);
+    if (!("problem" in link)) await addFolder({ ...found, link }, search);
+    else if (!isEmptied(found)) addUnusable({ path, name, error: cannotPut(path, link.problem) }, search);
+  } catch (cause) {
+    addFailure(found, { cause, search });
+  }
 }
 
 /** Adds the undecided files that the ring has already, and leaves out the others. */
@@ -226,6 +285,7 @@ async function addPublished(search: Search): Promise<void> {
   for (const { reason, ...found } of undecided) {
     await addEntry({ ...found, published: { names, reason } }, search);
   }
+  undecided.length = 0;
 }
 
 /** A file or a folder that the user has named. */
@@ -291,7 +351,8 @@ async function addPath(
     if (!search.all) search.audiences.push(...await search.destination.findAudiences(prefix));
     search.audienceOf = audienceRuleOf(search);
     await addListed({ folder, prefix }, search);
-    return await addFolder({ folder, prefix, selection }, search);
+    const named = { path: folder, name: prefix };
+    return await addFolder({ ...named, top: named, selection }, search);
   }
   if (!info.isFile) throw cannotPut(path, "it is neither a file nor a folder");
   if (new SecretFiles(search.access.secrets).has(info)) {
@@ -350,23 +411,23 @@ function exclude(
 
 /** Adds the files in a folder and its subfolders. */
 async function addFolder(
-  { folder, prefix, selection, published }: Pick<FoundEntry, "selection" | "published"> & {
-    readonly folder: string;
-    readonly prefix: string;
-  },
+  { path: folder, name: prefix, top, selection, published, link }: FoundPath,
   search: Search,
 ): Promise<void> {
   const entries = [...Deno.readDirSync(folder)];
   const names = entries.map(({ name }) => name);
   const reason = selection.reasonForFolder(prefix, names);
   if (reason !== undefined) return exclude({ name: prefix || `${basename(folder)}/`, selection, reason }, search);
+  if (published === undefined && link === undefined) search.folders.add(prefix.normalize());
   if (names.includes(headersName)) await noteHeaders({ folder, prefix }, search);
   if (names.includes(privateListName)) await addListed({ folder, prefix }, search);
   entries.sort((a, b) => compareText(a.name, b.name));
   for (const entry of entries) {
     const path = folder === "/" ? `/${entry.name}` : `${folder}/${entry.name}`;
-    const name = `${prefix}${entry.name}${entry.isDirectory ? "/" : ""}`;
-    await addEntry({ path, name, entry, selection, published }, search);
+    // A file with rules that is a link to a folder is a broken one.
+    const isFolder = entry.isDirectory || (leadsToFolder(path, entry) && !hasRules(entry.name));
+    const name = `${prefix}${entry.name}${isFolder ? "/" : ""}`;
+    await addEntry({ path, name, entry, top, selection, published, link }, search);
     const { files, filesMax } = search;
     if (files.length > filesMax) throw new ArgumentError(tooManyFilesText(filesMax));
   }
@@ -374,8 +435,10 @@ async function addFolder(
 
 /** Adds something in a folder, unless its name is a reason to leave it out. */
 async function addEntry(found: FoundEntry, search: Search): Promise<void> {
-  const { path, name, entry, selection, published } = found;
-  const reason = selection.reasonForName(name) ??
+  const { path, name, entry, selection, published, link } = found;
+  // A link must not publish what `.ringignore` lists under its real name.
+  const isIgnored = link !== undefined && selection.isIgnored(realNameOf(name, link));
+  const reason = (isIgnored ? "ignored" : selection.reasonForName(name)) ??
     (published && !selection.isWanted(name) ? published.reason : undefined);
   if (reason === "ignored") {
     if (isHeadersFile(name)) search.ignoredHeaders.push({ path, name });
@@ -390,25 +453,52 @@ async function addEntry(found: FoundEntry, search: Search): Promise<void> {
     return exclude({ name, selection, reason }, search);
   }
   try {
-    if (!entry.isDirectory) return addFile(found, search);
+    if (!name.endsWith("/")) return addFile(found, search);
     // A site that has packages needs all of their files, also after an update.
-    const inside = reason === "packages" ? undefined : published;
-    await addFolder({ folder: path, prefix: name, selection, published: inside }, search);
+    const folder = { ...found, published: reason === "packages" ? undefined : published };
+    if (entry.isSymlink) search.links.push(folder);
+    else await addFolder(folder, search);
   } catch (cause) {
-    if (cause instanceof ArgumentError || cause instanceof RingError) throw cause;
-    const hasVanished = cause instanceof Deno.errors.NotFound && !entry.isSymlink && !name.includes("\ufffd");
-    if (hasVanished) return void search.skipped.push(`Skipped ${quotePath(path)}: it was removed`);
-    const error = localFailure(cause, `put ${quotePath(path)}`);
-    search.failures.push({ path, error });
-    if (isUnreadable(found, cause)) search.unreadable.push({ path, name, error });
+    addFailure(found, { cause, search });
   }
 }
 
-/** Whether an entry that has failed is a part of the site: it exists, and has a valid name. */
+/** Notes why an entry has failed. Rethrows the errors that end the search. */
+function addFailure(found: FoundEntry, { cause, search }: { cause: unknown; search: Search }): void {
+  const { path, name, entry } = found;
+  if (cause instanceof ArgumentError || cause instanceof RingError) throw cause;
+  if (isEmptied(found)) return;
+  const hasVanished = cause instanceof Deno.errors.NotFound && !entry.isSymlink && !name.includes("\ufffd");
+  if (hasVanished) return void search.skipped.push(`Skipped ${quotePath(path)}: it was removed`);
+  const error = localFailure(cause, `put ${quotePath(path)}`);
+  search.failures.push({ path, error });
+  // Only root may read this folder, and `--all` includes it.
+  if (entry.name === "lost+found") return;
+  if (isUnreadable(found, cause)) search.unreadable.push({ path, name, error });
+  else if (isVisited(name, search)) search.unusable.push({ path, name, error });
+}
+
+/** Whether an entry may be a folder of which `.ringignore` lists everything. A broken link may stand for a folder. */
+function isEmptied({ name, entry, selection, link }: FoundEntry): boolean {
+  const folder = name.replace(/\/?$/, "/");
+  const mayBeFolder = name === folder || (entry.isSymlink && !hasRules(name) && !selection.isWanted(name));
+  return mayBeFolder && [folder, realNameOf(folder, link)].some((one) => selection.ignoresAllIn(one));
+}
+
+/** Notes a twin, or a link that cannot be followed. */
+function addUnusable({ path, name, error }: NamedFailure, search: Search): void {
+  search.failures.push({ path, error });
+  if (isVisited(name, search)) search.unusable.push({ path, name, error });
+}
+
+/** Whether visitors would read a name, as far as the search knows. */
+function isVisited(name: string, { audienceOf, listed }: Search): boolean {
+  return audienceOf(name) === "visitors" && !listed.places.values().some((place) => isWithin(name.normalize(), place));
+}
+
+/** Whether an entry that has failed exists, and has a valid name. */
 function isUnreadable({ name, entry }: FoundEntry, cause: unknown): boolean {
   if (nameError(name.replace(/\/$/, "")) !== undefined || name.includes("\ufffd")) return false;
-  // Only root may read this folder, and `--all` includes it.
-  if (entry.name === "lost+found") return false;
   const isGone = isMissing(cause) || cause instanceof Deno.errors.FilesystemLoop;
   return !isGone || (entry.isSymlink && hasRules(name));
 }
@@ -419,7 +509,8 @@ export function hasRules(name: string): boolean {
 }
 
 /** Adds something in a folder that is not a folder itself. */
-function addFile({ path, name, entry: { isSymlink }, selection }: FoundEntry, search: Search): void {
+function addFile(found: FoundEntry, search: Search): void {
+  const { path, name, entry: { isSymlink }, selection, link } = found;
   // For thousands of files the synchronous call takes half the time.
   const info = ifFound(() => Deno.statSync(path));
   if (info?.isFile) {
@@ -434,17 +525,23 @@ function addFile({ path, name, entry: { isSymlink }, selection }: FoundEntry, se
       ? { path, name, size, isOwnerOnly: isOwnerOnly(info) }
       : { path, name, size, isOwnerOnly: isOwnerOnly(info), sha256 };
     search.files.push(content === undefined ? file : { ...file, content });
+    if (link !== undefined) search.linked.set(name, link);
     if (content !== undefined) search.keptBytes += content.body.length + keptOverheadBytes;
     return;
   }
   if (info === undefined && !isSymlink && name.includes("\ufffd")) {
     throw cannotPut(path, notUtf8Reason);
   }
+  const isBroken = isSymlink && info === undefined;
+  if (isBroken && isEmptied(found)) return;
   const what = isSymlink
     ? (info === undefined ? "the link is broken" : "the link does not lead to a file")
     : (info === undefined ? "it was removed" : "it is not a file");
   search.skipped.push(`Skipped ${quotePath(path)}: ${what}`);
   if (isSymlink && hasRules(name)) search.unreadable.push({ path, name, error: cannotPut(path, what) });
+  else if (isBroken && isVisited(name, search)) {
+    search.unusable.push({ path, name, error: cannotPut(path, `${what}; create its target, or delete the link`) });
+  }
 }
 
 /**
@@ -480,9 +577,8 @@ function cannotPut(path: string, reason: string): LocalError {
  *
  * @throws {ArgumentError} if two files would get exactly the same name.
  */
-function withoutDoubles(
-  { files, failures }: Pick<Search, "files" | "failures">,
-): Pick<LocalFiles, "files" | "failures"> {
+function withoutDoubles(search: Search): readonly LocalFile[] {
+  const { files } = search;
   const firsts = new Map<string, LocalFile>();
   const twins = new Set<LocalFile>();
   for (const file of files) {
@@ -496,8 +592,6 @@ function withoutDoubles(
     twins.add(first).add(file);
   }
   const reason = "the name of another file differs only in how the accents are encoded; delete or rename one of them";
-  return {
-    files: files.filter((file) => !twins.has(file)),
-    failures: [...failures, ...Array.from(twins, ({ path }) => ({ path, error: cannotPut(path, reason) }))],
-  };
+  for (const { path, name } of twins) addUnusable({ path, name, error: cannotPut(path, reason) }, search);
+  return files.filter((file) => !twins.has(file));
 }

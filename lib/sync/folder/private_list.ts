@@ -22,6 +22,7 @@ import { isInvalidText } from "../../runtime/text.ts";
 import { LeftPasswords } from "../backup/backup_readers.ts";
 import { LocalError } from "../local_error.ts";
 import { outermostOf } from "../places.ts";
+import { leadsToFolder } from "./folder_links.ts";
 import { readTextFile } from "./read_file.ts";
 
 /** The name of the file. */
@@ -229,7 +230,12 @@ class LineReader {
   #entriesOf(folder: string): ReadonlyMap<string, readonly Deno.DirEntry[]> {
     return this.#entries.getOrInsertComputed(folder, () => {
       try {
-        const entries = Deno.readDirSync(join(this.#folder, folder));
+        const path = join(this.#folder, folder);
+        // A deploy follows links to folders.
+        const entries = Array.from(
+          Deno.readDirSync(path),
+          (entry) => ({ ...entry, isDirectory: leadsToFolder(join(path, entry.name), entry) }),
+        );
         return Map.groupBy(entries, ({ name }) => looseName(name));
       } catch (error) {
         // Nothing is uploaded from such a folder.

@@ -238,9 +238,10 @@ function readFacts(current: Current): ReadonlyMap<string, string> {
   return files;
 }
 
-/** A text that changes whenever the file changes. Follows a link, as a sync does. */
+/** A text that changes whenever the file changes, or a link to a folder gets another target. Follows a link. */
 function factsOf(path: string): string {
   const info = infoOf(path, Deno.statSync);
+  if (info?.isDirectory) return `${info.ino}`;
   return info?.isFile ? `${info.size} ${info.mtime?.getTime()} ${info.ctime?.getTime()}` : "";
 }
 

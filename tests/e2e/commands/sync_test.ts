@@ -190,7 +190,7 @@ testOnRing("a sync keeps unusual names as they are", async ({ machine, first: se
 });
 
 testOnRing(
-  "a sync follows links to files, and skips other links without deleting anything",
+  "a sync follows links to files, and other links stop it without deleting anything",
   async ({ machine, first: server }) => {
     await save(machine, { a: "1", b: "2" });
     await Deno.mkdir(machine.path("elsewhere"));
@@ -202,9 +202,11 @@ testOnRing(
       await putText(server, name, "old");
     }
     const { code, stderr } = await server.runClient(["--sync", "site"]);
-    assertEquals(code, 0);
-    assertMatch(stderr, /Skipped "site\/broken": the link is broken/);
-    assertMatch(stderr, /Skipped "site\/folder": the link does not lead to a file/);
+    assertEquals([code, await names(server)], [1, "broken folder/c"]);
+    assertMatch(stderr, /"site\/broken": the link is broken/);
+    assertMatch(stderr, /"site\/folder": the link leads to .*, outside the site/);
+    await save(machine, { ".ringignore": "broken\nfolder/" });
+    await sync(server);
     assertEquals(await names(server), "a b broken file folder/c");
     assertEquals(await getText(server, "file"), "3");
   },
@@ -278,7 +280,7 @@ testOnRing("--to syncs one folder of the ring, and does not change the others", 
   assertEquals(await names(server), "docs/a docs/b other");
 });
 
-testOnRing("if a file cannot be uploaded, the other files are still synced", async ({ machine, first: server }) => {
+testOnRing("if a file of a site cannot be uploaded, a sync changes nothing", async ({ machine, first: server }) => {
   await save(machine, { "old.css": "old", "index.html": "old", a: "a", b: "b" });
   await sync(server);
   // Names in a ring cannot contain a backslash.
@@ -286,8 +288,8 @@ testOnRing("if a file cannot be uploaded, the other files are still synced", asy
   const { code, stderr } = await server.runClient(["--sync", "site"]);
   assertEquals(code, 1);
   assertMatch(stderr, /x\\\\?y.*backslash/);
-  assertEquals(await getText(server, "index.html"), "new");
-  assertEquals(await names(server), "a b index.html new.css");
+  assertEquals(await getText(server, "index.html"), "old");
+  assertEquals(await names(server), "a b index.html old.css");
 });
 
 testOnMachine("if the disk of the ring is full, a sync changes nothing", async (machine) => {

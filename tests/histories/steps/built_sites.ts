@@ -32,7 +32,8 @@ const edits = {
   },
   text: (build, count) => build.set("index.html", `text ${count}`),
   style: (build, count) => build.set("style.css", `style ${count}`).set(byHand, `notice ${count}`),
-  post: (build, count) => build.set(`posts/${count}.txt`, `post ${count}`),
+  // `latest/` is a link to `posts/` in every second build, and a folder in the others.
+  post: (build, count) => build.set(`posts/${count}.txt`, `post ${count}`).set(`latest/${count}.txt`, `post ${count}`),
 } satisfies Record<string, (build: Map<string, string>, count: number) => void>;
 
 type Edit = keyof typeof edits;
@@ -40,10 +41,20 @@ type Edit = keyof typeof edits;
 /** The ways in which a build cannot be read. */
 const flaws = ["script", "folder", "headers", "link"] as const;
 
+/** The links that stop a deploy, with their targets. */
+const obstacles = {
+  loop: ["all", "."],
+  outside: ["system", "../pictures"],
+  broken: ["logo.png", "gone.png"],
+  password: ["list", "members"],
+  name: ["a\\b.css", "style.css"],
+} as const;
+
 /** `back` counts deploys or previews from the newest one. */
 type SiteEvent =
   | readonly ["deploy" | "preview", Deployer, Edit]
   | readonly ["failScan", Deployer, typeof flaws[number]]
+  | readonly ["obstruct", Deployer, keyof typeof obstacles]
   | readonly ["undo", "cli" | "page" | "key", back: number]
   | readonly ["publish", back: number]
   | readonly ["put" | "delete"];
@@ -57,6 +68,7 @@ function chooseEvent(dice: Dice): SiteEvent {
     { weight: 6, event: ["deploy", deployer, edit] },
     { weight: 3, event: ["preview", deployer, edit] },
     { weight: 2, event: ["failScan", deployer, dice.pick(flaws)] },
+    { weight: 2, event: ["obstruct", deployer, dice.pick(Object.keys(obstacles) as (keyof typeof obstacles)[])] },
     { weight: 6, event: ["undo", dice.pick(["cli", "page", "key"] as const), back] },
     { weight: 1, event: ["publish", back] },
     { weight: 1, event: [dice.pick(["put", "delete"] as const)] },
@@ -132,6 +144,8 @@ class Team {
         return await this.#preview(event[1], this.#build(event[2]));
       case "failScan":
         return await this.#failScan(event[1], event[2]);
+      case "obstruct":
+        return await this.#obstruct(event[1], event[2]);
       case "undo":
         return await this.#undo(event[1], event[2]);
       case "publish":
@@ -194,6 +208,19 @@ class Team {
     if ((await this.#sync(by)).isOk) this.found.push("a deploy succeeds without a file");
   }
 
+  /** Deploys a build with a new script, a folder for members, and one thing that cannot be uploaded. */
+  async #obstruct(by: Deployer, obstacle: keyof typeof obstacles): Promise<void> {
+    const head = this.#head;
+    this.#build("script");
+    this.#head = head;
+    this.#save("members/list.txt", "phone numbers");
+    this.#save("_headers", "/members/*\n  Basic-Auth: ada:lovelace\n");
+    Deno.mkdirSync(`${this.#folder}../pictures`, { recursive: true });
+    const [name, target] = obstacles[obstacle];
+    Deno.symlinkSync(target, this.#folder + name);
+    if ((await this.#sync(by)).isOk) this.found.push(`a deploy succeeds in spite of ${name} -> ${target}`);
+  }
+
   /** Only the last deploy can be undone, and by the key only if it is its own. */
   async #undo(via: "cli" | "page" | "key", back: number): Promise<void> {
     const [deploy, last] = [this.#deploys.at(-1 - back), this.#deploys.at(-1)];
@@ -227,6 +254,10 @@ class Team {
     Deno.mkdirSync(this.#folder, { recursive: true });
     Deno.removeSync(this.#folder, { recursive: true });
     for (const [path, text] of build) this.#save(path, text);
+    if (this.#count % 2 === 0 && build.keys().some((path) => path.startsWith("posts/"))) {
+      Deno.removeSync(`${this.#folder}latest`, { recursive: true });
+      Deno.symlinkSync("posts", `${this.#folder}latest`);
+    }
     return this.#head = build;
   }
 

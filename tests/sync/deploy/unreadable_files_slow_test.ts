@@ -71,10 +71,7 @@ const harmless: Readonly<
     flags: " --all",
     isReported: true,
   },
-  "an invalid name": { files: { "site/a\u0001b": "a" }, hidden: "\u0001b", isReported: true },
-  "a broken link": { link: "../gone" },
-  "a link to itself": { link: "link", isReported: true },
-  "a link through a file": { link: "index.html/a", isReported: true },
+  "a link to a device": { link: "/dev/null" },
 };
 
 for (const [what, { files, hidden = "\0", link, flags = "", isReported }] of Object.entries(harmless)) {

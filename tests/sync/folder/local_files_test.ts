@@ -109,6 +109,16 @@ testInDirectory("findLocalFiles() reports a file whose name is not UTF-8, and co
   assertEquals([failure, given].includes(undefined), false);
 }, needsExactNames());
 
+testInDirectory("findLocalFiles() cannot follow a link to a folder whose name is not UTF-8", async (folder) => {
+  const script = `name=$(printf 'T\\374r'); mkdir "$name"; ln -s "$name" door`;
+  await new Deno.Command("sh", { args: ["-c", script], cwd: folder }).output();
+  const { unusable = [] } = await findLocalFiles([folder], { followsLinks: () => Promise.resolve(true) });
+  assertEquals(unusable.map(({ name, error }) => [name, /not UTF-8/.test(`${error}`)]), [
+    ["T\ufffdr/", true],
+    ["door/", true],
+  ]);
+}, needsExactNames());
+
 testInDirectory("findLocalFiles() separates wrong paths from problems in folders", async (folder) => {
   await Deno.mkdir(`${folder}/site`);
   await Deno.writeTextFile(`${folder}/site/a`, "");
