@@ -28,6 +28,12 @@ for (const audience of ["visitors", "guests", "unknown"] as const) {
   });
 }
 
+Deno.test("packages are left out at the top and beside a package.json, but the files of a build are not", async () => {
+  const names = ["node_modules/a.js", "app/package.json", "app/node_modules/a.js", "assets/node_modules/a.ttf"];
+  const files = filesOf(...[...names, "assets/.store-Bx3kQ9aZ.js"].map((name) => `project/${name}`));
+  assertEquals(await leftOutOf([], files), ["node_modules/", "app/node_modules/"]);
+});
+
 Deno.test("a private folder gets all but system files, and each file is judged by its own path", async () => {
   const closed = { place: "to/", audience: "nobody" } as const;
   assertEquals(await leftOutOf([closed]), ["a/.DS_Store"]);

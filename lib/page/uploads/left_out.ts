@@ -1,7 +1,12 @@
 /** Leaves files of a chosen folder out of an upload, by who can read their names in the ring, as `ring put` does. */
 import { type Audience, audienceRule, type PlaceAudience } from "../../protocol/audiences.ts";
-import { exclusionReason, hasGeneratedSecret, privateExclusionReason } from "../../protocol/records/excluded_names.ts";
-import { folderAbove, isHeadersFile } from "../../protocol/records/name.ts";
+import {
+  exclusionReason,
+  hasGeneratedSecret,
+  isBuilt,
+  privateExclusionReason,
+} from "../../protocol/records/excluded_names.ts";
+import { folderAbove, foldersAbove, isHeadersFile } from "../../protocol/records/name.ts";
 import type { NamedFile } from "./dropped.ts";
 
 /** The largest file that is searched for the secret of a ring, in bytes. */
@@ -27,7 +32,7 @@ const titles: Readonly<Record<Audience, string>> = {
 
 /** Whether the audiences may matter for these files. */
 export function hasExcluded(files: readonly NamedFile[]): boolean {
-  return files.some((file) => findExcluded(file, () => "visitors") !== undefined);
+  return files.some((file) => findExcluded(file, { audienceOf: () => "visitors", hasFile: () => true }) !== undefined);
 }
 
 /**
@@ -44,8 +49,10 @@ export async function chooseFiles(
   const audienceOf = (name: string) =>
     ruled.some((rules) => name.startsWith(folderAbove(rules.name))) ? "visitors" : inRing(name);
   const [wanted, left, places]: [NamedFile[], NamedFile[], Set<string>] = [[], [], new Set()];
+  const names = new Set(files.map(({ name }) => name));
+  const hasFile = (name: string) => names.has(name);
   for (const file of files) {
-    const place = findExcluded(file, audienceOf) ?? (await hasSecret(file) ? file.name : undefined);
+    const place = findExcluded(file, { audienceOf, hasFile }) ?? (await hasSecret(file) ? file.name : undefined);
     (place === undefined ? wanted : left).push(file);
     if (place !== undefined) places.add(place);
   }
@@ -57,16 +64,20 @@ export async function chooseFiles(
 }
 
 /** The outermost part of a name that is left out. */
-function findExcluded({ name, depth = 0 }: NamedFile, audienceOf: (name: string) => Audience): string | undefined {
-  const parts = name.split("/");
-  const isClosed = audienceOf(name) === "nobody";
-  const index = parts.findIndex((part, index) =>
-    index >= parts.length - depth &&
-    (isClosed
-        ? privateExclusionReason(part, { isLasting: index < parts.length - 1, hasRepositories: true })
-        : exclusionReason(part)) !== undefined
-  );
-  return index < 0 ? undefined : parts.slice(0, index + 1).join("/") + (index < parts.length - 1 ? "/" : "");
+function findExcluded(
+  { name, depth = 0 }: NamedFile,
+  { audienceOf, hasFile }: { audienceOf: (name: string) => Audience; hasFile: (name: string) => boolean },
+): string | undefined {
+  const places = [...foldersAbove(name), name].slice(depth === 0 ? Infinity : -depth);
+  const top = folderAbove(places[0] ?? "");
+  const isClosed = (name: string) => audienceOf(name) === "nobody";
+  return places.find((place) => {
+    const part = place.split("/").findLast(Boolean) ?? "";
+    const reason = isClosed(name)
+      ? privateExclusionReason(part, { isLasting: place !== name, hasRepositories: true })
+      : exclusionReason(part);
+    return reason !== undefined && !isBuilt(place, { reason, top, isClosed, hasFile });
+  });
 }
 
 /** Whether a file that only a private folder gets, such as `.env`, has the secret of a ring. */
