@@ -215,5 +215,6 @@ function refusalOf(request: ClientRequest): ClientAnswer | undefined {
 function changesFiles(request: ClientRequest): boolean {
   if (request.type === "CHANGE") return request.preview !== true;
   if (request.type === "EMPTY") return request.upTo !== undefined;
+  if (request.type === "ROLLBACK") return request.dryRun !== true;
   return ["PUT", "DELETE", "PUBLISH", "RESTORE", "PURGE"].includes(request.type);
 }

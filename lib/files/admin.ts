@@ -1,5 +1,4 @@
 /** The server as its owner uses it: all files (`backend.ts`), and the actions on the whole ring, which no view has. */
-import type { ListedPreview } from "../protocol/http_replies.ts";
 import type {
   AccessList,
   EmptyAnswer,
@@ -12,6 +11,7 @@ import type {
   Readers,
   SecretUse,
 } from "../protocol/requests.ts";
+import type { ListedPreview } from "../protocol/wire/deploy_messages.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import type { ProtectedPlace } from "../storage/versions/version_choice.ts";

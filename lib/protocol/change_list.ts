@@ -39,6 +39,7 @@ import {
   readTrue,
   textUpTo,
 } from "./field.ts";
+import { readDeployLabel, readPreviewName } from "./records/deploy_names.ts";
 import { encodeMore, factsBytesMax, withFacts } from "./records/facts.ts";
 import { isLongerThan } from "./records/name.ts";
 import { factsWithoutOrigin, originOf } from "./records/origin.ts";
@@ -54,6 +55,13 @@ export interface PreviewFacts {
   readonly files?: number;
   /** As in a {@linkcode Deploy}: the preview can be published until the folder is deployed again. */
   readonly since?: Replaceable;
+  /** As in a {@linkcode Deploy}, for its publication. */
+  readonly label?: string;
+  readonly keeps?: true;
+  /** Its name: one URL leads to the newest preview of a folder with this name. */
+  readonly name?: string;
+  /** Whether its server keeps it unchanged when the site changes. 1.4.0 ends it then. */
+  readonly isFixed?: true;
   /** The IP address of the client that made the preview. Like `key` and `until`, the server adds it. */
   readonly by?: string;
   /** Random digits. Like `until`, the server adds them. */
@@ -124,6 +132,10 @@ const readPreviewLine = objectOf({
       folder: textUpTo(nameBytesMax),
       files: readCount,
       since: emptyOr(readStamp),
+      label: readDeployLabel,
+      keeps: readTrue,
+      name: readPreviewName,
+      isFixed: readTrue,
       by: textUpTo(addressLengthMax),
       key: readId,
       until: readDate,

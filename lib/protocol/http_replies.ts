@@ -18,6 +18,7 @@ import type {
   LoggedCommand,
   StatusAnswer,
 } from "./requests.ts";
+import type { ListedDeploy, ListedPreview } from "./wire/deploy_messages.ts";
 
 /** JSON leaves out a field that is `undefined`. */
 type Maybe<Fields> = { [Name in keyof Fields]?: Fields[Name] | undefined };
@@ -57,6 +58,7 @@ export interface Replies {
   "pass": { link: string };
   "photo-link": { link: string };
   "previews.json": { previews: readonly Preview[] };
+  "deploys.json": { deploys: readonly Dated<ListedDeploy, "made">[]; next?: string | undefined };
   "relink": { name: string };
   /** The restore of one version. Its dry run, and that of a folder, answer as an undo does. */
   "restore": { name: string } & Maybe<{ copies: number; otherPasswords: number }>;
@@ -140,21 +142,6 @@ type Deleted =
 
 /** The lock of a file or a folder. `isDeep` if everything in the folder is locked, too. */
 export type Lock = Record<"name" | "owner" | "until", string> & Record<"isShared" | "isDeep", boolean>;
-
-/** An entry in the list of previews that can be published. */
-export interface ListedPreview {
-  /** The hash of its list. It is also the key to the preview. */
-  readonly id: string;
-  /** The folder that it changes: empty for all files, else with a slash at its end. */
-  readonly folder: string;
-  /** How many files there will be in the folder, if known. */
-  readonly files?: number;
-  /** The IP address of the client that made it, if known. */
-  readonly by?: string;
-  /** When it was made, and until when it can be published. */
-  readonly made: number;
-  readonly until: number;
-}
 
 /** With `hasOwnOrigin`, it is shown at the host name with a dot at its end. */
 export type Preview = Dated<ListedPreview, "made" | "until"> & { readonly hasOwnOrigin?: true };

@@ -10,6 +10,7 @@ import type { Message } from "./field.ts";
 import { trashAnswers, trashRequests } from "./wire/trash_messages.ts";
 import { computerAnswers, computerRequests } from "./wire/computer_messages.ts";
 import { controlAnswers, controlRequests } from "./wire/control_messages.ts";
+import { deployAnswers, deployRequests } from "./wire/deploy_messages.ts";
 import { fileAnswers, fileRequests, packAnswers } from "./wire/file_messages.ts";
 import { historyAnswers, historyRequests } from "./wire/history_messages.ts";
 import { judgeAnswers, judgeRequests } from "./wire/judge_messages.ts";
@@ -31,6 +32,7 @@ export type { Series } from "./records/facts.ts";
 export type * from "./wire/trash_messages.ts";
 export type * from "./wire/computer_messages.ts";
 export type * from "./wire/control_messages.ts";
+export type * from "./wire/deploy_messages.ts";
 export type * from "./wire/file_messages.ts";
 export type * from "./wire/health_messages.ts";
 export type * from "./wire/history_messages.ts";
@@ -49,6 +51,7 @@ export const requestReaders = {
   ...trashRequests,
   ...pieceRequests,
   ...judgeRequests,
+  ...deployRequests,
   ...computerRequests,
 };
 
@@ -61,6 +64,7 @@ const otherAnswers = {
   ...trashAnswers,
   ...pieceAnswers,
   ...judgeAnswers,
+  ...deployAnswers,
   ...computerAnswers,
 };
 

@@ -33,6 +33,7 @@ import {
   textThat,
   textUpTo,
 } from "../field.ts";
+import { readDeployLabel } from "../records/deploy_names.ts";
 import { readSeries } from "../records/facts.ts";
 import { quoteText } from "../records/name.ts";
 import { readUnreached } from "../unreached.ts";
@@ -55,6 +56,9 @@ const readDeploy = objectOf({
   since: emptyOr(readStamp),
   /** The folders or files in `folder` that it changes, as in a move. */
   places: listOf(textUpTo(nameBytesMax), deployPlacesMax),
+  label: readDeployLabel,
+  /** It deletes nothing, so the folder does not become equal to the local one. Such a deploy gets no record. */
+  keeps: readTrue,
 });
 
 /** Reads the size of the list of a change. */

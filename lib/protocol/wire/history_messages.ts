@@ -44,7 +44,7 @@ export const logRecordsMax = 100_000;
 /** The most files in the gaps of an answer to ENDED. */
 export const gapFilesMax = 10_000;
 
-const readCommandId = textThat(isCommandId, "the ID of a command: 10 letters and digits");
+export const readCommandId = textThat(isCommandId, "the ID of a command: 10 letters and digits");
 const readWhat = textUpTo(whatBytesMax);
 
 /** The command that a write belongs to: the log of commands shows it. */

@@ -45,7 +45,7 @@ export const judgeRequests = {
 
 /** A number of files, and the names of as many as fit in an answer. */
 export type CountedFiles = ReturnType<typeof readFiles>;
-const readFiles = objectOf({ count: readCount, names: listOf(readName, listedFilesMax) });
+export const readFiles = objectOf({ count: readCount, names: listOf(readName, listedFilesMax) });
 
 /** The files whose readers a change affects. A field without files is absent. */
 export type ReaderEffects = Partial<ObjectOf<typeof effects>>;
@@ -74,16 +74,18 @@ const readGain = objectOf({ count: readCount, names: listOf(readName, gainedName
   deletedBefore: readCount,
 });
 
-export const judgeAnswers = {
-  JUDGE: objectOf({ status: oneOf([200]) }, {
-    refusal: readError,
-    /** Whether the ring refuses the change only for now, as with the status 503. */
-    isTemporary: readTrue,
-    ...effects,
-    /** Also present with a refusal, as a command may leave out the refused files. */
-    gains: listOf(readGain, gainsMax),
-  }),
+const verdict = {
+  refusal: readError,
+  /** Whether the ring refuses the change only for now, as with the status 503. */
+  isTemporary: readTrue,
+  ...effects,
+  /** Also present with a refusal, as a command may leave out the refused files. */
+  gains: listOf(readGain, gainsMax),
 };
+
+export const readVerdict = objectOf({}, verdict);
+
+export const judgeAnswers = { JUDGE: objectOf({ status: oneOf([200]) }, verdict) };
 
 export type JudgeRequest = Message<typeof judgeRequests>;
 export type JudgeAnswer = Message<typeof judgeAnswers>;

@@ -56,6 +56,7 @@ export function stoppingAnswer(
     case "CHANGE":
     case "JUDGE":
     case "PUBLISH":
+    case "ROLLBACK":
       return { type: "ERROR", ...stoppingRefusal };
     default:
       return undefined;
