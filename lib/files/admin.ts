@@ -1,6 +1,8 @@
 /** The server as its owner uses it: all files (`backend.ts`), and the actions on the whole ring, which no view has. */
 import type {
   AccessList,
+  DeploysAnswer,
+  DeploysRequest,
   EmptyAnswer,
   EmptyRequest,
   ErrorAnswer,
@@ -9,11 +11,12 @@ import type {
   Health,
   MemberAnswer,
   Readers,
+  RollbackAnswer,
+  RollbackRequest,
   SecretUse,
 } from "../protocol/requests.ts";
 import type { ListedPreview } from "../protocol/wire/deploy_messages.ts";
 import type { FileRecord } from "../ring/file_record.ts";
-import type { Stamp } from "../ring/stamp.ts";
 import type { ProtectedPlace } from "../storage/versions/version_choice.ts";
 import type { Computers } from "./access/computers.ts";
 import type { RingPrivacy } from "./access/ring_privacy.ts";
@@ -30,21 +33,14 @@ export interface Preview {
   readonly until: number;
   /** Whether the change was published meanwhile. */
   readonly isPublished: () => boolean;
-  /**
-   * Finds out whether others have deployed its folder, or have changed a file that it shows, after it was made and after
-   * the stamp `seen`. Returns the stamp of the last change, or `undefined`. Absent if that is not known.
-   */
-  readonly findLaterChange?: (seen?: Stamp) => Promise<Stamp | undefined>;
-  /** Compares the live site with the one that the preview was made for. Absent if that cannot change. */
-  readonly findDrift?: () => Promise<Drift>;
+  /** Absent if the site below it cannot change. */
+  readonly readBase?: () => Promise<PreviewBase>;
 }
 
-/** The changes of the live site since a preview was made. */
-export interface Drift {
-  /** The last change of a file that the preview takes from the live site, and that differs now. */
-  readonly changed: Stamp | undefined;
-  /** The files that later deploys have added. */
-  readonly added: readonly string[];
+/** The files of a preview's site that have changed since it was made: their versions, and tombstones for later ones. */
+export interface PreviewBase extends Required<Pick<Preview, "files" | "readers">> {
+  /** Whether this server lacks one of the versions. */
+  readonly isLost: boolean;
 }
 
 /** The actions on the whole ring. A client with a key has none of them. */
@@ -61,10 +57,15 @@ export interface Admin {
   listProtected(): readonly ProtectedPlace[];
   /** Opens the preview whose list has this hash, or returns why it cannot be opened. */
   openPreview(list: string): Promise<Preview | Refused>;
+  /** The hash of the preview that a name leads to. `alias` is the name with its token. */
+  resolvePreview(alias: string): Promise<string | undefined>;
   /** The previews on this server's disk that are not published, the newest first. */
   listPreviews(): Promise<readonly ListedPreview[]>;
   /** Publishes the preview whose list has this hash. */
   publish(list: string): Promise<FileAnswer>;
+  /** Lists the deploys of sites, and makes one live again. Both throw a `ResourceError` to refuse. */
+  listDeploys(ask: Omit<DeploysRequest, "type">): Promise<DeploysAnswer>;
+  rollBack(ask: Omit<RollbackRequest, "type">): Promise<RollbackAnswer>;
   /** Asks all live members, unless that was done at most `ageMsMax` ago. */
   health(options?: { readonly ageMsMax?: number }): Promise<Health>;
   /** `undefined` if the ring has no secret. `forget` returns `undefined` if no computer has the name. */

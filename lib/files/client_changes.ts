@@ -39,6 +39,8 @@ export interface Requester extends Origin {
   readonly sharesConnection?: true;
   /** Whether its command makes a preview. */
   readonly forPreview?: true;
+  /** Whether the server merges the deploys of a partition. That locks the files which it would open. */
+  readonly isMerge?: true;
   /** Gets the sentences about the links that its writes have moved or ended. */
   readonly linkNews?: string[];
   /** Gets the servers that have not stored one of its revocations. */

@@ -1,6 +1,7 @@
 /** The older versions of files, as front ends use them. `versions/`, `trash/` and `history/` implement this. */
 import type { DeletedAnswer, DeletedRequest, HistoryRequest, LogAnswer, PlanAnswer } from "../protocol/requests.ts";
 import type { FileRecord } from "../ring/file_record.ts";
+import { Turns } from "../runtime/turn.ts";
 import type { BodyReader } from "../storage/store.ts";
 import type { KeyRights } from "./key_rights.ts";
 import type { Problem } from "./problem.ts";
@@ -62,4 +63,15 @@ export interface Past {
   planUndo(request: UndoRequest & Undoer, client: string): Promise<PlanAnswer>;
   planRestore(request: RestoreRequest): Promise<PlanAnswer>;
   readonly trash: { list(request: Omit<DeletedRequest, "type">): Promise<DeletedAnswer> };
+}
+
+/** Each name in a folder with all its records, the newest first. Lets other requests run meanwhile. */
+export async function* recordsIn(past: Past, prefix: string): AsyncGenerator<[string, readonly FileRecord[]]> {
+  const turns = new Turns();
+  for (let after: string | undefined = ""; after !== undefined; await turns.share()) {
+    await past.whenReady();
+    const { files, next }: PastFiles = past.filesAfter({ prefix, after });
+    yield* files;
+    after = next;
+  }
 }

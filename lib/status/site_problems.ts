@@ -2,8 +2,10 @@
  * The problems that visitors notice: files that a server cannot send, a `_headers` that locks them out, a closed site
  * port, and a site at which no server answers.
  */
+import { indexName } from "../protocol/records/name.ts";
 import type { Holding, ListedMember, SiteLook } from "../protocol/requests.ts";
 import { localAddressOf } from "../ring/address.ts";
+import { stampMillis } from "../ring/stamp.ts";
 import { countText } from "../runtime/counts.ts";
 import { type Found, hashOf, idOf } from "./found_problem.ts";
 import type { HealthFacts, SeenServer } from "./health.ts";
@@ -100,6 +102,46 @@ export function findFlawedHeaders({ flawedHeaders: files = [] }: HealthFacts): F
       "Deploy the site again with `ring sync site/`, or upload only that file: `ring put _headers --to FOLDER/`",
     ],
   }];
+}
+
+/** A site whose deploys from the sides of a partition could not be merged. */
+export interface MixedSite {
+  readonly folder: string;
+  readonly since: number;
+}
+
+/** The problems that remain when the sides of a partition have met. */
+export function findMergeProblems({ mixedSites = [], lockedFiles = [] }: HealthFacts): Found[] {
+  const found: Found[] = [];
+  const [[site], [file]] = [mixedSites, lockedFiles];
+  if (site !== undefined) {
+    found.push({
+      kind: "headers",
+      about: "mixed",
+      since: site.since,
+      names: mixedSites.map(({ folder }) => folder + indexName),
+      title: "A site is a mixture of two deploys",
+      risk: "Servers that were apart have each accepted a deploy, and the older one cannot be taken back.",
+      steps: ["Deploy the site again with `ring sync site/`, or choose a deploy in `ring deploys`, and publish it"],
+    });
+  }
+  if (file !== undefined) {
+    found.push({
+      kind: "headers",
+      about: "locked",
+      since: stampMillis(file.stamp),
+      names: lockedFiles.map(({ name }) => name),
+      mark: hashOf(lockedFiles.map(({ name, stamp }) => [name, stamp])),
+      title: "Files that had a password need the ring's secret",
+      risk:
+        "Servers that were apart have each changed the site. Together, the changes would have made these files public.",
+      steps: [
+        "Give their path a password in _headers again, or delete them",
+        'To make them public, write "! Basic-Auth" below their path in _headers, and deploy that',
+      ],
+    });
+  }
+  return found;
 }
 
 /** The evidence for the all-clear of a closed port. */

@@ -132,6 +132,11 @@ export const routes: readonly Route[] = [
   { path: "_ring/previews.json", ...forWriters, handle: ({ parts }) => parts.previews.list() },
   { path: "_ring/shares.json", ...forWriters, handle: (routes, call) => routes.listShares(call) },
   { path: "_ring/mirrors.json", ...forWriters, handle: (routes, call) => routes.listMirrors(call) },
+  {
+    path: "_ring/deploys.json",
+    ...forWriters,
+    handle: ({ parts }, { request }) => parts.previews.listDeploys(request),
+  },
   // The address of a preview is its password.
   ...[{ path: "_ring/preview" }, { path: "_ring/preview/", isFolder: true } as const].map((address): Route => ({
     ...address,

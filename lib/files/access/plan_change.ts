@@ -11,15 +11,17 @@
 import { isMade } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
-import { withFacts } from "../../protocol/records/facts.ts";
+import { type PasswordRule, withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { FileChange, Files, NameOptions, Refused } from "../backend.ts";
+import { currentRequester } from "../client_changes.ts";
 import { findSuspect } from "./guesses.ts";
 import { findLostPassword } from "./kept_passwords.ts";
 import { planMarks } from "./marks.ts";
 import { findNewest } from "./newest_records.ts";
+import { notePasswords } from "./note_changes.ts";
 import { isTooLong, type Permission, type Permissions, withPermission } from "./permission.ts";
 import { withPutBy } from "./put_by.ts";
 import type { ReaderFinder } from "./readers.ts";
@@ -41,6 +43,8 @@ export interface Change {
 export interface PlannedChange extends Omit<Permissions, "byIndex"> {
   /** The lines of the client, in their order. */
   readonly files: readonly ListedFile[];
+  /** The rules with passwords that it changes. */
+  readonly rules: readonly PasswordRule[];
 }
 
 /**
@@ -73,7 +77,9 @@ export async function planChange(backend: Files, change: Change): Promise<Planne
   }
   const ofFiles: Writes = () => writes().filter(({ line: { name } }) => placeOf(name) === name);
   const marks = [...lines.filter((_, index) => byIndex[index]?.acl !== undefined), ...rest.added];
-  const refusal = privacy.site !== undefined && backend.privacy.now.site === undefined
+  const refusal = currentRequester()?.isMerge
+    ? undefined
+    : privacy.site !== undefined && backend.privacy.now.site === undefined
     ? await findClosedMeanwhile(backend, change)
     : await findSuspect(backend, { ...change, writes: ofFiles, marks, before: finder.rules }) ??
       await findLostPassword(backend, {
@@ -83,7 +89,9 @@ export async function planChange(backend: Files, change: Change): Promise<Planne
         before: finder.rules,
         isSingle: single !== undefined,
       });
-  return refusal ?? { ...rest, files: lines };
+  if (refusal !== undefined) return refusal;
+  const rules = await notePasswords(lines, { backend, asked: files, privacy, before: finder.rules, newest });
+  return { ...rest, files: lines, rules };
 }
 
 /** The line of a file or a marker with its permission, and with the facts that it inherits from its name. */

@@ -7,7 +7,7 @@
  */
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
-import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { factOf, type Facts, withFacts } from "../../protocol/records/facts.ts";
 import { isHeadersFile } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
@@ -46,8 +46,19 @@ export function lineOfKeyUndo(
   if (write === undefined || !mayUndo(key, write)) return undefined;
   if (version?.stamp !== stamp || version?.sha256 !== line.sha256) return undefined;
   // A password that the deploy has added may go again. The key could also remove it with "! Basic-Auth".
-  const restores = isHeadersFile(name) ? { undoes } : {};
-  const stored = version && lineOfRecord(version);
-  const acl = version && factOf(version, "acl") === "private" ? "private" : undefined;
+  return lineForKey({ item: name, replaces, to: version }, isHeadersFile(name) ? { undoes } : {});
+}
+
+/** The line with which a key stores a version again, or deletes a file. */
+export function lineForKey(
+  { item: name, replaces, to }: {
+    readonly item: string;
+    readonly replaces: string;
+    readonly to: FileRecord | undefined;
+  },
+  restores: Facts["restores"] = {},
+): ListedFile {
+  const stored = to && lineOfRecord(to);
+  const acl = to && factOf(to, "acl") === "private" ? "private" : undefined;
   return { ...stored, name, replaces, more: withFacts(stored?.more, { restores, acl }) };
 }

@@ -62,3 +62,14 @@ export function secretIn(authorization = ""): string | undefined {
 function hashOf(pair: string): string {
   return hash("sha256", pair.normalize(), "hex");
 }
+
+/** The folder that a rule such as `/members/*` in a `_headers` protects. A rule for one path protects only the file. */
+export function protectedPlace(
+  { path, fallbackIn }: Protection,
+  { name, folder }: { name: string; folder: string },
+): string {
+  if (fallbackIn !== undefined) return folder + fallbackIn.slice(1);
+  const decoded = decodeURI(path);
+  const [start = ""] = decoded.split(/\*|(?<=\/):/, 1);
+  return start === decoded ? name : name.slice(0, folder.length + start.lastIndexOf("/"));
+}

@@ -95,6 +95,8 @@ export class SiteHeaders {
   readonly #hasFolderRules: boolean;
   /** The paths of the rules that ask for a password. */
   readonly protectedPaths: readonly string[];
+  /** The paths of the rules with `! Basic-Auth`. */
+  readonly openPaths: readonly string[];
   /** The same rules with their users, as texts that can be compared. */
   readonly passwordRules: ReadonlySet<string>;
   /** The lines that cannot be used. */
@@ -159,6 +161,7 @@ export class SiteHeaders {
       if (isFlaw) flaws.push({ line, reason });
     }
     this.protectedPaths = usable.filter(({ users }) => users !== undefined).map(({ path }) => path);
+    this.openPaths = usable.filter((rule) => rule.users === undefined && "users" in rule).map(({ path }) => path);
     this.#hasFolderRules = this.protectedPaths.some((path) => path.length > 1 && path.endsWith("/"));
     this.passwordRules = new Set(usable.flatMap(({ path, users }) => users ? `${path} ${users.toSorted()}` : []));
     this.problems = problems;

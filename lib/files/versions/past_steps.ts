@@ -124,7 +124,12 @@ export function factsToRestore(version: FileRecord, restores: Facts["restores"])
 export function undoStep(
   store: UndoStore,
   record: FileRecord,
-  { command, past }: { readonly command: string; readonly past: ReturnType<Store["recordsOf"]> },
+  { command, past, isWhole = false }: {
+    readonly command: string;
+    readonly past: ReturnType<Store["recordsOf"]>;
+    /** Whether later edits are reverted, too, as the files of a deploy depend on each other. A later deletion stays. */
+    readonly isWhole?: boolean;
+  },
 ): PlannedStep | undefined {
   const isOwn = (other: FileRecord) => originOf(other).command === command;
   const records = past.get(record.name) ?? [];
@@ -141,7 +146,8 @@ export function undoStep(
   // An undo of this command was interrupted, and has restored this file already.
   if (current !== undefined && undoneBy(originOf(current)) === command) return undefined;
   // Compares the content and not the stamp: an undo of later commands may have restored what this command had written.
-  if (!haveSameContent(record, current)) {
+  const isEdited = !haveSameContent(record, current);
+  if (isEdited && !(isWhole && fileIn(current) && !record.deleted)) {
     const removed = record.deleted ? fileIn(before)?.sha256 : undefined;
     return { item: record.name, replaces: fileIn(current)?.stamp ?? "", changed: true, ...optional("sha256", removed) };
   }
@@ -152,7 +158,8 @@ export function undoStep(
   if (isLost) {
     return { item: record.name, replaces: fileIn(current)?.stamp ?? "", lost: true };
   }
-  const step = stepTo(before, current, command);
+  const reverting = stepTo(before, current, command);
+  const step = reverting && isEdited ? { ...reverting, edited: true } as const : reverting;
   if (step?.to === undefined) return step && { ...step, sha256: record.sha256 };
   const isBlocked = step.replaces === "" && isNameTaken(store, record, isOwn);
   return isBlocked ? { ...step, sha256: step.to.sha256 } : step;

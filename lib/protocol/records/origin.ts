@@ -95,6 +95,7 @@ export function factsWithoutOrigin(record: Pick<FileRecord, "more">): string | u
     since: undefined,
     staysPrivate: undefined,
     was: undefined,
+    guarded: undefined,
     restores: undefined,
     moved: undefined,
     adopted: undefined,

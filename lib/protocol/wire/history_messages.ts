@@ -164,6 +164,8 @@ const readStep = objectOf({ item: readName, replaces: emptyOr(readStamp) }, {
   sha256: readDigest,
   /** Others have changed the file since: the client must not change it. */
   changed: readTrue,
+  /** Others have edited the file since a deploy has written it. The step reverts that, too. */
+  edited: readTrue,
   /** The earlier version is not kept any more: the client must not change the file. */
   lost: readTrue,
   /**

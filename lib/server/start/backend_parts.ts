@@ -179,6 +179,16 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
     historyAnswers: new HistoryAnswers(backend, history),
     findLoss: async () => await onlyCopies.findLoss() ?? await missedVersions.findLoss(),
     mountWatch: folders.watch,
-    backendJobs: [givingUp, largerServer, privacyKeeper, domains, links, mirrors, folders.watch, ...computerJobs],
+    backendJobs: [
+      givingUp,
+      largerServer,
+      privacyKeeper,
+      domains,
+      links,
+      mirrors,
+      folders.watch,
+      siteChanges.merges,
+      ...computerJobs,
+    ],
   };
 }

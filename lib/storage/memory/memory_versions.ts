@@ -165,7 +165,9 @@ export class MemoryVersions {
     others.splice(older === -1 ? others.length : older, 0, version);
     this.#refer(version, +1);
     this.edges.noteAdded(record);
-    const surplus = others.length > max ? surplusOf(others, current, { keepsFirst: this.keepAtLeastMs > 0 }) : [];
+    const surplus = others.length > max
+      ? surplusOf(others, current, { keepsFirst: this.keepAtLeastMs > 0, moments: this.needs.users?.previews.moments })
+      : [];
     for (const one of surplus) this.#drop(one, "number");
     return true;
   }

@@ -1,8 +1,8 @@
 /** Removes from URLs all that would give the reader of a log access to files. */
 import { unescape } from "node:querystring";
 
-/** The parameters of links, logins and presigned URLs of S3, also in a URL that is the value of a parameter. */
-const secretParameter = /(?:^|[?&#;])(?:ticket|(?:x-amz-)?signature|x-amz-security-token)=/i;
+/** The parameters of links, logins, previews and presigned URLs of S3, also in a URL that is the value of a parameter. */
+const secretParameter = /(?:^|[?&#;])(?:ticket|ring_preview|(?:x-amz-)?signature|x-amz-security-token)=/i;
 
 /** A request target without tickets, signatures, a user and password, and the hash that opens a preview. */
 export function hideSecrets(target: string): string {
@@ -21,5 +21,5 @@ export function withoutQuery(url = ""): string {
 
 function hideInPath(url: string): string {
   const path = url.replace(/^([a-z][a-z\d+.-]*:\/\/)[^/]*@/i, "$1");
-  return /_ring[/.]+preview\//.test(unescape(path)) ? path.replace(/[\da-f]{32,}/, "-") : path;
+  return /_ring[/.]+preview\//.test(unescape(path)) ? path.replace(/[\da-f]{32,}/g, "-") : path;
 }

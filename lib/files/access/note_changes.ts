@@ -1,0 +1,120 @@
+/** Gives a write the facts and the notes that keep passwords through a merge (`password_notes.ts`). */
+import { isPublished } from "../../protocol/internal_files/privacy.ts";
+import { factOf, type PasswordRule, withFacts } from "../../protocol/records/facts.ts";
+import { folderAbove, isHeadersFile, isInternalFile } from "../../protocol/records/name.ts";
+import type { ListedFile, Privacy } from "../../protocol/requests.ts";
+import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
+import { pageRecordsMax } from "../../ring/file_record.ts";
+import { Turns } from "../../runtime/turn.ts";
+import type { Files } from "../backend.ts";
+import { currentRequester } from "../client_changes.ts";
+import { walk } from "../walk.ts";
+import { isContent } from "./kept_passwords.ts";
+import { isTooLong } from "./permission.ts";
+import { rulesAfter } from "./readers.ts";
+import { type Guard, type SiteRules, usersOf } from "./site_rules.ts";
+
+/** A write that was accepted. */
+interface Accepted {
+  readonly backend: Files;
+  readonly before: SiteRules;
+  readonly after: SiteRules;
+  readonly newest: Files["look"];
+}
+
+/**
+ * Sets the fact `guarded` in the `lines`, and returns the rules that they change. `asked` are the same lines as the
+ * client has sent them.
+ *
+ * @throws {UnlistedError}
+ */
+export async function notePasswords(
+  lines: ListedFile[],
+  { asked, privacy, ...rest }: Omit<Accepted, "after"> & { asked: readonly ListedFile[]; privacy: Privacy },
+): Promise<readonly PasswordRule[]> {
+  const { backend, before } = rest;
+  const hasRecords = ({ name }: ListedFile) => !isInternalFile(name) && backend.folderOf(name).hasRecords;
+  const headers = asked.filter((line) => isHeadersFile(line.name) && hasRecords(line));
+  const write = { ...rest, after: headers.length === 0 ? before : await rulesAfter(backend, headers) };
+  // A server of 1.4.0 would open files without a note.
+  let isUpgraded: boolean | undefined;
+  const mayLock = () => isUpgraded ??= findUpgradeNeed(backend.status().members) === undefined;
+  const turns = new Turns();
+  for (const [index, line] of lines.entries()) {
+    if (turns.isOver) await turns.share();
+    if (line.sha256 === undefined || !isPublished(privacy, line.name) || !hasRecords(line)) continue;
+    const guarded = await findGuarded(asked[index] ?? line, write);
+    if (guarded === -1 || !mayLock()) continue;
+    const more = withFacts(line.more, { guarded });
+    if (!isTooLong({ more })) lines[index] = { ...line, more };
+  }
+  const rules: PasswordRule[] = [];
+  for (const { name } of headers) rules.push(...await findChangedRules(folderAbove(name.normalize()), write, lines));
+  return rules.filter(({ state }) => state !== "set" || mayLock());
+}
+
+/** The fact `guarded` of a line; -1 for none. A merge has asked nobody for consent, so it keeps what a file had. */
+async function findGuarded(line: ListedFile, { backend, before, after, newest }: Accepted): Promise<number> {
+  const { name } = line;
+  if (!isContent(name)) return -1;
+  const depth = depthOf(await after.passwordOf(name));
+  if (!currentRequester()?.isMerge) {
+    // An undo skips a file whose content has stayed the same.
+    const here = depth === -1 ? undefined : newest(name);
+    const wasPublic = here?.sha256 === line.sha256 && depthOf(await before.passwordOf(name)) === -1;
+    return wasPublic ? -1 : depth;
+  }
+  const version = backend.past.versions(name).find(({ stamp }) => stamp === factOf(line, "restores")?.stamp);
+  const isClosed = version !== undefined && after.isLockedAt(version, depth);
+  return Math.max(depth, depthOf(await before.passwordOf(name)), isClosed ? name.length : -1);
+}
+
+/** The length of the place that a password protects; -1 without a login that works. */
+function depthOf(guard: Guard | undefined): number {
+  return guard !== undefined && usersOf(guard).length > 0 ? guard.place.length : -1;
+}
+
+/** The rules that a write changes in the `_headers` of a folder. */
+async function findChangedRules(
+  folder: string,
+  write: Accepted,
+  lines: readonly ListedFile[],
+): Promise<readonly PasswordRule[]> {
+  const [old, now] = [await write.before.pathsIn(folder), await write.after.pathsIn(folder)];
+  const states = new Map<string, PasswordRule["state"]>();
+  for (const path of now.closed.difference(old.closed)) states.set(path, "set");
+  if (!currentRequester()?.isMerge) {
+    const dropped = old.closed.difference(now.closed);
+    for (const path of dropped) states.set(path, "dropped");
+    const left = dropped.size === 0 ? [] : await findLeftOpen(folder, write, lines);
+    for (const path of [...left, ...now.open.difference(old.open)]) states.set(path, "opened");
+  }
+  const { site } = write.backend.privacy.now;
+  const rules = [...states].map(([path, state]) => ({ folder, path, state }));
+  // The `_headers` of the site also counts for the other published folders.
+  const hasOthers = folder === site && (write.backend.privacy.now.published ?? []).length > 1;
+  const forOthers = hasOthers ? rules.filter(({ state }) => state === "opened") : [];
+  return [...rules, ...forOthers.map((rule) => ({ ...rule, folder: "" }))];
+}
+
+/** The paths of the rules that end, although files stay in their places. */
+async function findLeftOpen(
+  folder: string,
+  { backend, before, after }: Accepted,
+  lines: readonly ListedFile[],
+): Promise<ReadonlySet<string>> {
+  const [paths, turns] = [new Set<string>(), new Turns()];
+  const written = new Set(lines.map(({ name }) => name.normalize()));
+  for (const prefix of await before.prefixesRuledBy(folder)) {
+    if (!backend.folderOf(prefix).hasRecords) continue;
+    for await (const { name } of walk(backend, { prefix, limit: pageRecordsMax })) {
+      if (turns.isOver) await turns.share();
+      const guard = written.has(name.normalize()) || !isContent(name)
+        ? undefined
+        : await before.passwordOf(name, { repaired: new Set([folder]) });
+      if (guard === undefined || "detail" in guard.protection) continue;
+      if (guard.place.length > ((await after.passwordOf(name))?.place.length ?? -1)) paths.add(guard.protection.path);
+    }
+  }
+  return paths;
+}

@@ -1,0 +1,121 @@
+/** Answers the requests about deploys: lists them, and makes one live again. */
+import { counted } from "../../../files/access/reader_effects.ts";
+import type { Files, Refused } from "../../../files/backend.ts";
+import { lineForKey } from "../../../files/history/key_undo.ts";
+import type { KeyRights } from "../../../files/key_rights.ts";
+import { ResourceError } from "../../../files/problem.ts";
+import { lineOfStep } from "../../../protocol/change_list.ts";
+import { optional } from "../../../protocol/field.ts";
+import { isHeadersFile } from "../../../protocol/records/name.ts";
+import type {
+  DeploysAnswer,
+  DeploysRequest,
+  ListedDeploy,
+  RollbackAnswer,
+  RollbackRequest,
+} from "../../../protocol/requests.ts";
+import { listedDeploysMax } from "../../../protocol/wire/deploy_messages.ts";
+import { stampMillis } from "../../../ring/stamp.ts";
+import { incomplete, waitUntil } from "../../driver/readiness.ts";
+import type { StandIns } from "../stand_in.ts";
+import { type DeployRecord, liveOf } from "./deploy_records.ts";
+import { planRollback } from "./rollback_plan.ts";
+import type { SiteChanges } from "./site_changes.ts";
+
+/** The most bytes of the names that an answer lists as put, or as deleted. */
+const namesBytesMax = 64 * 1024;
+
+/** Answers DEPLOYS and ROLLBACK for one server. Both methods throw a {@linkcode ResourceError} to refuse. */
+export class DeployAnswers {
+  readonly #backend: Files & StandIns;
+  readonly #changes: SiteChanges;
+
+  constructor(changes: SiteChanges, backend: Files & StandIns) {
+    [this.#changes, this.#backend] = [changes, backend];
+  }
+
+  async list({ prefix, before }: Omit<DeploysRequest, "type">, key?: KeyRights): Promise<DeploysAnswer> {
+    const isWanted = ({ folder }: { readonly folder: string }) =>
+      folder.normalize().startsWith(prefix.normalize()) && mayDeploy(key, folder);
+    const all = (await this.#changes.records.read()).filter(isWanted);
+    const live = new Set(Map.groupBy(all, ({ folder }) => folder).values().map(liveOf));
+    const shown = keepForKey(all, key).filter(({ shows, stamp }) => !shows && (!before || stamp < before));
+    const deploys = shown.slice(0, listedDeploysMax).map((deploy): ListedDeploy => ({
+      id: deploy.id,
+      folder: deploy.folder,
+      made: stampMillis(deploy.stamp),
+      ...optional("by", deploy.by),
+      ...optional("computer", key ? undefined : deploy.computer),
+      ...optional("what", deploy.what),
+      ...optional("label", deploy.label),
+      ...(live.has(deploy) && { isLive: true }),
+    }));
+    const previews = (before ? [] : await this.#changes.previews.list()).filter(isWanted).filter((preview) =>
+      (preview.alias || !preview.name) && (!key || preview.made >= stampMillis(key.pastFrom(preview.folder)))
+    ).slice(0, listedDeploysMax);
+    const next = shown.length > deploys.length ? shown[deploys.length - 1]?.stamp : undefined;
+    return { type: "DEPLOYS", status: 200, deploys, previews, ...optional("next", next) };
+  }
+
+  async rollBack(request: Omit<RollbackRequest, "type">, key?: KeyRights): Promise<RollbackAnswer> {
+    const [backend, changes, { id, dryRun }] = [this.#backend, this.#changes, request];
+    // Older than the plan, so that the ring notices a deploy in between.
+    const since = changes.deploys.deployed;
+    const all = await changes.records.read();
+    const target = keepForKey(all, key).find((deploy) => deploy.id === id && mayDeploy(key, deploy.folder));
+    if (target === undefined) throw new ResourceError(404, `There is no deploy ${id}: \`ring deploys\` shows the IDs`);
+    const { folder, label } = target;
+    const keyFrom = key === undefined ? request.keyFrom : key.pastFrom(folder);
+    await waitUntil(() => backend.server.isCurrent || backend.findStandIn() !== undefined);
+    const standIn = backend.findStandIn();
+    if (standIn !== undefined && !(backend.server.isCurrent && request.keyFrom)) {
+      const relayed = await standIn.rollBack({ id, ...optional("dryRun", dryRun), ...optional("keyFrom", keyFrom) });
+      // The verdict of another server is that for the owner.
+      const { verdict: { refusal } = {}, ...answer } = relayed;
+      return key === undefined ? relayed : { ...answer, verdict: { ...optional("refusal", refusal) } };
+    }
+    const lack = backend.server.isCurrent ? await backend.past.findLack() : incomplete.error;
+    if (lack !== undefined) throw new ResourceError(503, lack);
+    const deploys = all.filter((deploy) => deploy.folder === folder);
+    const steps = await planRollback(backend, { target, deploys, keyFrom });
+    if ("status" in steps) throw errorOf(steps);
+    const denied = steps.find(({ item }) => key?.mayWrite(item) === false);
+    if (key && denied) throw new ResourceError(403, key.refuse("change all files of this deploy").detail);
+    const { put = [], deleted = [] } = Object.groupBy(steps, ({ to }) => to ? "put" : "deleted");
+    const namesOf = (some: typeof steps) => counted(some.map(({ item }) => item), namesBytesMax);
+    const lines = steps.map(lineOfStep);
+    // The key must not open a version that the owner could not open.
+    const isJudged = dryRun || keyFrom !== undefined || steps.some(({ item }) => isHeadersFile(item));
+    const verdict = isJudged ? await changes.judge(lines, { key }) : undefined;
+    const answer = { type: "ROLLBACK", status: 200, folder, put: namesOf(put), deleted: namesOf(deleted) } as const;
+    const planned = { ...answer, ...optional("label", label), ...optional("verdict", verdict) };
+    if (dryRun || (steps.length === 0 && changes.merges.mixed.length === 0 && liveOf(deploys) === target)) {
+      return planned;
+    }
+    if (verdict?.refusal !== undefined) throw new ResourceError(verdict.isTemporary ? 503 : 409, verdict.refusal);
+    const stored = keyFrom === undefined
+      ? lines
+      : steps.map(({ item, replaces, to }) => lineForKey({ item, replaces, to }));
+    const done = await changes.deployPlanned(stored, { folder, since, ...optional("label", label) });
+    if (done.status === 412) throw new ResourceError(409, "Somebody has changed the site at this moment; try again");
+    if (done.status !== 200) throw errorOf(done);
+    return { ...planned, ...optional("copies", done.copies), ...optional("stamp", done.stamp) };
+  }
+}
+
+function mayDeploy(key: KeyRights | undefined, folder: string): boolean {
+  return key === undefined || (!key.isLink && key.mayWrite(folder));
+}
+
+/** Leaves out the deploys that were replaced before a key was made. */
+function keepForKey(deploys: readonly DeployRecord[], key: KeyRights | undefined): readonly DeployRecord[] {
+  if (key === undefined) return deploys;
+  const older = deploys.filter(({ stamp, folder }) => stamp < key.pastFrom(folder));
+  const ended = new Set<DeployRecord | undefined>(older);
+  for (const own of Map.groupBy(older, ({ folder }) => folder).values()) ended.delete(liveOf(own));
+  return deploys.filter((deploy) => !ended.has(deploy));
+}
+
+function errorOf({ status, error = "Nothing was changed; try again" }: Refused): ResourceError {
+  return new ResourceError(status, error);
+}
