@@ -38,9 +38,9 @@ testWithNet("with a port for /_ring/, a preview is at the port of the files", as
   addPreview(site);
   const target = `/_ring/preview/${list}/a/`;
   const opened = await site.ask(target);
-  assertEquals([opened.status, opened.header("location")], [303, "../../../../a/"]);
+  assertEquals([opened.status, opened.header("location")], [303, `../../../../a/?${cookie}`]);
   const elsewhere = await site.askRing(target);
-  assertEquals(elsewhere.header("location"), `http://localhost:${site.port}/a/`);
+  assertEquals(elsewhere.header("location"), `http://localhost:${site.port}/a/?${cookie}`);
   assertMatch(elsewhere.header("set-cookie") ?? "", /^ring_preview=a{64}; Max-Age=5; /);
   const headers = { "Cookie": cookie };
   assertEquals((await site.ask({ target: "/a/new.html", headers })).text, "new");
@@ -99,27 +99,12 @@ testWithNet("a page in a preview has a bar that says so, for browsers only", asy
   assertEquals((await get("/a/new", { "Accept": "text/html" })).status, 404);
 });
 
-testWithNet("a browser leaves a preview when the site changes, unless it opens it again", async () => {
+testWithNet("a program gets a preview by the query of the redirect, and a browser gets no query", async () => {
   await using site = await openSite({}, { "index.html": "live" });
   addPreview(site, { "index.html": "new" });
-  const preview = site.backend.previews.get(list);
-  assert(preview !== undefined);
-  let change: string | undefined;
-  const findLaterChange = (seen = "") => Promise.resolve(change !== undefined && change > seen ? change : undefined);
-  site.backend.previews.set(list, { ...preview, findLaterChange });
-  const enter = async () => {
-    const { fields } = await site.ask(`/_ring/preview/${list}/`);
-    return fields.flatMap(([name, value]) => name === "set-cookie" ? [value.split(";")[0]] : []).join("; ");
-  };
-  const get = async (cookies: string) => (await site.ask({ target: "/", headers: { "Cookie": cookies } })).text;
-  const first = await enter();
-  assertEquals([first, await get(first)], [cookie, "new"]);
-  change = "1";
-  assertEquals(await get(first), "live");
-  const second = await enter();
-  assertEquals(await get(second), "new");
-  change = "2";
-  assertEquals(await get(second), "live");
+  const entered = await site.ask({ target: `/_ring/preview/${list}/`, headers: { "Accept": "text/html" } });
+  assertEquals(entered.header("location"), "../../../");
+  assertEquals([(await site.ask(`/?${cookie}`)).text, (await site.ask("/")).text], ["new", "live"]);
 });
 
 testWithNet("a file with a password needs it in a preview, too, whatever the preview changes", async () => {

@@ -47,7 +47,7 @@ for (const [test, folder] of [[testAsOwner, "www/"], [testWithoutSite, ""]] as c
     const [earlier, later] = [await deploy(owner, second), await deploy(owner, third)];
     for (const flags of ["", " --dry-run"]) {
       const { message } = await assertRejects(() => owner.run(`undo ${earlier}${flags}`), Error, later);
-      assertStringIncludes(message, `ring restore ${folder || "/"} --at ${earlier}`);
+      assertStringIncludes(message, "ring publish ID");
     }
     assertEquals(await owner.send({ method: "POST", target: `/_ring/undo?id=${earlier}` }), 409);
     assertEquals(await read(owner, folder), third);
@@ -56,12 +56,12 @@ for (const [test, folder] of [[testAsOwner, "www/"], [testWithoutSite, ""]] as c
   });
 }
 
-testAsOwner("the restore that a refused undo names brings back the earlier site", async (owner) => {
+testAsOwner("a restore to a deploy brings back the earlier site", async (owner) => {
   await deploy(owner, first);
   const id = await deploy(owner, second);
   await owner.run(`publish ${await deploy(owner, third, " --preview")}`);
-  const { message } = await assertRejects(() => owner.run(`undo ${id}`), Error);
-  await owner.run(/ring (restore .*)/.exec(message)?.[1] ?? "");
+  await assertRejects(() => owner.run(`undo ${id}`), Error);
+  await owner.run(`restore www/ --at ${id}`);
   assertEquals(await read(owner), first);
 });
 
@@ -106,7 +106,7 @@ for (const action of ["undo", "restore"]) {
 
 /** Later commands that block no undo, and the files that they leave. */
 const harmless: Readonly<Record<string, { run: (owner: Owner) => Promise<unknown>; left: Site }>> = {
-  "a put": { run: (owner) => owner.run("put ~/a --as www/about.html"), left: { ...first, "about.html": "a" } },
+  "a put": { run: (owner) => owner.run("put ~/a --as www/about.html"), left: first },
   "a deletion": { run: (owner) => owner.run("delete www/about.html"), left: { "index.html": "loads 1", "1.js": "1" } },
   "a purge": {
     run: (owner) => owner.run("purge www/about.html --yes"),

@@ -119,7 +119,7 @@ Deno.test({
 });
 
 Deno.test({
-  name: "a change of the site ends a preview in the browsers that have it open",
+  name: "a browser stays in a preview when the site changes",
   ...needs("net"),
   fn: async () => {
     await using ring = await Ring.start({ server: { web } });
@@ -148,12 +148,7 @@ Deno.test({
       await put(client, { "c": "other" });
       assertEquals((await get("/a/")).text, "new");
       await end();
-      assertEquals((await get("/a/index.html")).header("ring-preview"), undefined);
-      const again = await ask(portOf(ring.server()), `/_ring/preview/${list}/`);
-      const cookies = again.fields.flatMap(([name, value]) => name === "set-cookie" ? value.split(";", 1) : []);
-      const headers = { "Cookie": cookies.join("; ") };
-      const target = "/a/";
-      assertEquals((await ask(portOf(ring.server()), { target, headers })).text, "new");
+      assertEquals((await get("/a/")).text, "new");
     }
     client.close();
   },
@@ -179,7 +174,7 @@ Deno.test({
       assertEquals([answer.header("set-cookie"), answer.status >= 400], [undefined, true], path);
     }
     const away = await ask(port, `/_ring/preview/${list}//page.test/`);
-    assertEquals(away.header("location"), "../../../../../page.test/");
+    assertEquals(away.header("location"), `../../../../../page.test/?ring_preview=${list}`);
     const left = await ask(port, { target: "/_ring/preview/", headers: { "Cookie": "a=b" } });
     assertEquals([left.status, left.header("location")], [303, "../../"]);
     assertMatch(left.header("set-cookie") ?? "", /^ring_preview=; Max-Age=0; Path=\//);

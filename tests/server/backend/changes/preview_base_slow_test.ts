@@ -1,5 +1,5 @@
-/** A preview shows the site that was built, or says that it is outdated. */
-import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+/** A preview shows the site that was built, without the files that were withdrawn since. */
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../../../lib/client/client.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../../../cli/owner.ts";
 import { ask, type HttpAnswer } from "../../../web/exchange.ts";
@@ -55,35 +55,67 @@ for (
   });
 }
 
-const outdating: Changes = {
-  "a deploy of another style": (owner) => deploy(owner, { "site/a.css": "other" }),
-  "a deploy that renames the logo": (owner) => deploy(owner, { "site/logo.svg": undefined, "site/new.svg": "logo" }),
-  "a put": (owner) => owner.run("put ~/a --as www/a.css"),
+const withdrawing: Changes = {
   "a deletion": (owner) => owner.run("delete www/logo.svg"),
   "a deletion and a gc": (owner) => owner.run("delete www/logo.svg").then(() => owner.run("gc")),
   "a purge": (owner) => owner.run("purge www/logo.svg --yes"),
   "a move": (owner) => owner.run("move www/logo.svg www/other.svg"),
+  "a deletion of its next content": (owner) =>
+    deploy(owner, { "site/logo.svg": "other" }).then(() => owner.run("delete www/logo.svg")),
+  "a deletion and a deploy of another content": (owner) =>
+    owner.run("delete www/logo.svg").then(() => deploy(owner, { "site/logo.svg": "other" })),
 };
 
-for (const [what, change] of Object.entries(outdating)) {
-  for (const isOpen of [true, false]) {
-    testAsOwner(`after ${what}, a preview that was ${isOpen ? "" : "never "}opened answers 410`, async (owner) => {
-      const path = await preview(owner);
-      const before = isOpen ? await get(owner, path) : undefined;
-      await change(owner);
-      assertEquals((await get(owner, "/", before)).text, "live");
-      const gone = await get(owner, path);
-      assertEquals([gone.status, gone.header("set-cookie")], [410, undefined]);
-      assert(/no-cache|no-store/.test(gone.header("cache-control") ?? ""));
-      assertStringIncludes(gone.text, "ring sync FOLDER --preview");
-      const link = new URL(/href="([^"]*over-live-site)"/.exec(gone.text)?.[1] ?? "", `http://ring${path}`);
-      const { text } = await get(owner, "/", await get(owner, link.pathname + link.search));
-      assert(text.startsWith("next") && text.includes("mixed with today's site"), text);
-    });
-  }
+for (const [what, change] of Object.entries(withdrawing)) {
+  testAsOwner(`after ${what}, a file is gone from a preview that was open`, async (owner) => {
+    const entered = await get(owner, await preview(owner));
+    assertEquals((await get(owner, "/logo.svg", entered)).text, "logo");
+    await change(owner);
+    const [logo, style] = [await get(owner, "/logo.svg", entered), await get(owner, "/a.css", entered)];
+    assertEquals([logo.status, style.text], [404, "style"]);
+  });
 }
 
+testAsOwner("after the undo of a put, its file is gone from the preview that took it", async (owner) => {
+  await deploy(owner, site);
+  owner.save({ "site/scan.txt": "passport", "site/index.html": "next" });
+  const put = await owner.run("put ~/site/scan.txt --to www/");
+  const path = new URL(`${(await owner.run("sync ~/site/ --preview")).json?.preview}`).pathname;
+  assertEquals((await get(owner, "/scan.txt", await get(owner, path))).text, "passport");
+  await owner.run(`undo ${put.json?.undo}`);
+  assertEquals((await get(owner, "/scan.txt", await get(owner, path))).status, 404);
+});
+
+testAsOwner("a file that a deploy has removed with its password stays closed in a preview", async (owner) => {
+  await deploy(owner, { ...site, "site/m/a.txt": "minutes", "site/_headers": "/m/*\n  Basic-Auth: ada:secret\n" });
+  owner.save({ "site/index.html": "next" });
+  const path = new URL(`${(await owner.run("sync ~/site/ --preview")).json?.preview}`).pathname;
+  await deploy(owner, { "site/m": undefined, "site/_headers": undefined });
+  assertEquals((await get(owner, "/m/a.txt", await get(owner, path))).status, 401);
+});
+
+testAsOwner("a preview can be published after a deploy and its undo", async (owner) => {
+  const [, id] = /preview\/(\w+)/.exec(await preview(owner)) ?? [];
+  await deploy(owner, { "site/a.css": "other", "site/index.html": "other" });
+  await assertRejects(() => owner.run(`publish ${id}`), Error, "since the preview was made");
+  await owner.run("undo");
+  await owner.run(`publish ${id}`);
+  assertEquals((await get(owner, "/")).text, "next");
+});
+
+testAsOwner("a preview keeps a file that is written more often than versions are kept", async (owner) => {
+  const path = await preview(owner);
+  for (let count = 0; count < 130; count++) await owner.send({ method: "PUT", target: "/www/a.css", body: `${count}` });
+  assertEquals([(await get(owner, "/a.css")).text, (await get(owner, "/a.css", await get(owner, path))).text], [
+    "129",
+    "style",
+  ]);
+});
+
 const harmless: Changes = {
+  "a deploy of another style": (owner) => deploy(owner, { "site/a.css": "other" }),
+  "a deploy that deletes the style": (owner) => deploy(owner, { "site/a.css": undefined }),
+  "a put": (owner) => owner.run("put ~/a --as www/a.css"),
   "a deploy of the page that the preview has itself": (owner) => deploy(owner, { "site/index.html": "other" }),
   "a deploy that adds a page": (owner) => deploy(owner, { "site/added.txt": "added" }),
   "a deploy that adds redirects": (owner) => deploy(owner, { "site/_redirects": "/a.css /other.css 302!" }),
@@ -111,7 +143,7 @@ for (const [what, change] of Object.entries(harmless)) {
   });
 }
 
-testAsOwner("a deploy during the upload of a preview outdates it", async (owner) => {
+testAsOwner("a deploy during the upload of a preview does not change it", async (owner) => {
   using _ = replaceMethod(
     RingClient.prototype,
     "change",
@@ -121,7 +153,7 @@ testAsOwner("a deploy during the upload of a preview outdates it", async (owner)
         return await change.call(this, files, options);
       },
   );
-  assertEquals((await get(owner, await preview(owner))).status, 410);
+  assertEquals((await get(owner, "/a.css", await get(owner, await preview(owner)))).text, "style");
 });
 
 testAsOwner("a file that only a put has stored counts once the preview takes it", async (owner) => {
@@ -131,10 +163,10 @@ testAsOwner("a file that only a put has stored counts once the preview takes it"
   const path = new URL(`${(await owner.run("sync ~/site/ --preview")).json?.preview}`).pathname;
   assertEquals((await get(owner, path)).status, 303);
   await owner.run("put ~/a --as www/a.css");
-  assertEquals((await get(owner, path)).status, 410);
+  assertEquals((await get(owner, "/a.css", await get(owner, path))).text, "style");
 });
 
-testWithoutSite("without a site folder, private files beside the site do not outdate a preview", async (owner) => {
+testWithoutSite("without a site folder, private files beside the site do not change a preview", async (owner) => {
   owner.save({ a: "a", b: "b" });
   await owner.mark("photos/");
   await owner.run("put ~/a ~/b --to photos/");
@@ -143,10 +175,10 @@ testWithoutSite("without a site folder, private files beside the site do not out
   await owner.run("delete photos/b");
   assertEquals((await get(owner, path)).status, 303);
   await owner.run("delete a.css");
-  assertEquals((await get(owner, path)).status, 410);
+  assertEquals((await get(owner, "/a.css", await get(owner, path))).status, 404);
 });
 
-testAsOwner("a server that keeps no versions notices a changed file, too", async (owner) => {
+testAsOwner("a server that keeps no versions ends a preview when one of its files changes", async (owner) => {
   const path = await preview(owner);
   assertEquals((await get(owner, path)).status, 303);
   await deploy(owner, { "site/logo.svg": undefined });

@@ -1,0 +1,197 @@
+/** Deploys have records: any of them can be made live again, and the newest one wins after a partition. */
+import { assert, assertEquals } from "@std/assert";
+import { commandId } from "../../../../lib/protocol/records/command_id.ts";
+import type { ClientAnswer, ClientRequest } from "../../../../lib/protocol/requests.ts";
+import { Secret } from "../../../../lib/protocol/wire/secret.ts";
+import { startServer } from "../../../../lib/server/server.ts";
+import { Owner, testAsOwner } from "../../../cli/owner.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { needs } from "../../../support/permission.ts";
+import { ask } from "../../../web/exchange.ts";
+import { ip, Ring } from "../../ring.ts";
+import { Wire } from "../../wire.ts";
+
+type Site = Readonly<Record<string, string>>;
+
+const password = (path: string) => `${path}\n  Basic-Auth: ada:secret\n`;
+
+/** Deploys exactly these files. Returns the ID. */
+async function deploy(owner: Owner, site: Site, flags = ""): Promise<string> {
+  owner.save({ "site/x": "" });
+  owner.save({ site: undefined });
+  owner.save(Object.fromEntries(Object.entries(site).map(([name, text]) => [`site/${name}`, text])));
+  return `${(await owner.run(`sync ~/site/ --yes${flags}`)).json?.undo}`;
+}
+
+async function put(owner: Owner, name: string, text: string): Promise<void> {
+  owner.save({ text });
+  await owner.run(`put ~/text --as www/${name}`);
+}
+
+/** What a stranger gets for each path: a text, or a status. */
+async function visit(owner: Owner, paths: string, server = 0): Promise<readonly (string | number)[]> {
+  const port = Number(new URL(owner.ring.server(server).web ?? "").port);
+  const answers = await Promise.all(paths.split(" ").map((path) => ask(port, `/${path}`)));
+  return answers.map(({ status, text }) => status === 200 ? text : status);
+}
+
+async function request(owner: Owner, message: ClientRequest): Promise<ClientAnswer> {
+  const { secret } = await owner.context().connectOptions();
+  using wire = await Wire.connect(owner.address ?? owner.ring.server().address, secret);
+  return await wire.ask(message);
+}
+
+async function rollBack(owner: Owner, id: string): Promise<number> {
+  const answer = await request(owner, { type: "ROLLBACK", id, command: commandId(Date.now()), what: `publish ${id}` });
+  return answer.status;
+}
+
+/** The IDs of the deploys, the newest first. The live one has a star. */
+async function list(owner: Owner): Promise<readonly string[]> {
+  const answer = await request(owner, { type: "DEPLOYS", prefix: "" });
+  assert(answer.type === "DEPLOYS");
+  return answer.deploys.map(({ id, isLive }) => isLive ? `${id}*` : id);
+}
+
+testAsOwner(
+  "a rollback reverts deploys and a hotfix, and leaves uploads, inner deploys and purged files",
+  async (owner) => {
+    const first = await deploy(owner, { "index.html": "1", "a.js": "a", "old.txt": "old", "scan.txt": "scan" });
+    const second = await deploy(owner, { "index.html": "2", "a.js": "a", "b.js": "b" });
+    await deploy(owner, { "c.txt": "inner" }, " --to www/docs/");
+    await put(owner, "a.js", "hotfix");
+    await put(owner, "upload.txt", "upload");
+    await owner.run("purge www/scan.txt --yes");
+    const paths = " a.js b.js old.txt scan.txt docs/c.txt upload.txt";
+    assertEquals(await rollBack(owner, first), 200);
+    assertEquals(await visit(owner, paths), ["1", "a", 404, "old", 404, "inner", "upload"]);
+    assertEquals(await owner.send({ method: "POST", target: `/_ring/publish?id=${second}` }), 200);
+    assertEquals(await visit(owner, paths), ["2", "a", "b", 404, 404, "inner", "upload"]);
+  },
+);
+
+testAsOwner("only a deploy or its undo in a folder for visitors has a record", async (owner) => {
+  const id = await deploy(owner, { "index.html": "1", "a/b.txt": "b" });
+  await deploy(owner, { "index.html": "1" }, " --to private/");
+  await owner.run("delete www/a/ --yes");
+  assertEquals(await list(owner), [`${id}*`]);
+  const second = await deploy(owner, { "index.html": "2" });
+  const undo = (await owner.run(`undo ${second}`)).json?.undo;
+  assertEquals(await list(owner), [`${undo}*`, second, id]);
+});
+
+testAsOwner("a rollback does not go back past a new password", async (owner) => {
+  const id = await deploy(owner, { "index.html": "1", "m/a.txt": "a" });
+  await deploy(owner, { "index.html": "2", "m/a.txt": "a", "_headers": password("/m/*") });
+  assertEquals([await rollBack(owner, id), ...await visit(owner, " m/a.txt")], [409, "2", 401]);
+});
+
+testAsOwner("without versions, a rollback changes nothing", async (owner) => {
+  await deploy(owner, { "index.html": "1" });
+  await deploy(owner, { "index.html": "2", "b.js": "b" });
+  const [, id = ""] = await list(owner);
+  assertEquals([await rollBack(owner, id), ...await visit(owner, " b.js")], [410, "2", "b"]);
+}, { server: { keepVersionsMs: 0 } });
+
+testAsOwner("a key rolls back its folder, and brings back nothing that had ended before it", async (owner) => {
+  const ended = await deploy(owner, { "index.html": "0" });
+  const id = await deploy(owner, { "index.html": "1", "scan.txt": "scan" });
+  await owner.run("delete www/scan.txt");
+  const [ci, other] = [
+    await owner.addKey({ name: "ci", read: [], write: ["www/"] }),
+    await owner.addKey({ name: "blog", read: ["www/"], write: ["www/blog/"] }),
+  ];
+  await deploy(owner, { "index.html": "2" });
+  owner.logIn(other);
+  assertEquals([await list(owner), await rollBack(owner, id)], [[], 404]);
+  owner.logIn(ci);
+  assertEquals([(await list(owner)).length, await rollBack(owner, ended), await rollBack(owner, id)], [2, 404, 200]);
+  assertEquals(await visit(owner, " scan.txt"), ["1", 404]);
+});
+
+testAsOwner("files that were opened as the manual allows stay open", async (owner) => {
+  const site = { "index.html": "1", "m/a.txt": "a" };
+  await deploy(owner, site);
+  const closing = await deploy(owner, { ...site, _headers: password("/m/*") });
+  await owner.run(`undo ${closing}`);
+  assertEquals(await visit(owner, "m/a.txt"), ["a"]);
+  await put(owner, "_headers", password("/m/*"));
+  await put(owner, "m/b.txt", "b");
+  await put(owner, "_headers", "/m/*\n  ! Basic-Auth\n");
+  await owner.run("delete www/_headers");
+  assertEquals(await visit(owner, "m/a.txt m/b.txt"), ["a", "b"]);
+});
+
+type Side = (owner: Owner) => Promise<unknown>;
+
+/** Lets two servers with a site take turns, and then meet. */
+function testApart(name: string, { site, sides, check }: { site: Site; sides: readonly [Side, Side]; check: Side }) {
+  Deno.test(name, needs("net", "read", "write", "env"), async () => {
+    using stack = new DisposableStack();
+    const home = stack.adopt(Deno.makeTempDirSync(), (path) => Deno.removeSync(path, { recursive: true }));
+    const options = { secret: new Secret(Secret.generate()), web: { ip, port: 0, site: "www/" } };
+    await using ring = await Ring.start({ size: 2, onDisk: true, server: options });
+    const owner = new Owner(ring, home, options.secret);
+    const start = async (index: number) => {
+      const port = Number(ring.server(index).address.split(":")[1]);
+      ring.servers[index] = await startServer({
+        ...options,
+        ip,
+        port,
+        dataDirectory: () => `${ring.directories[index]}`,
+      });
+      owner.address = ring.server(index).address;
+    };
+    await deploy(owner, site);
+    await ring.server(1).stop();
+    await sides[0](owner);
+    await ring.server(0).stop();
+    await start(1);
+    await sides[1](owner);
+    await start(0);
+    await eventually(async () => (await visit(owner, "loser.txt", 1))[0] === 404 && (await list(owner)).length === 3);
+    await eventually(async () => (await visit(owner, " loser.txt")).join() === "winner,404", { what: "the merge" });
+    await check(owner);
+  });
+}
+
+for (const [what, headers] of [["deleted", {}], ["edited", { _headers: password("/club/*") }]] as const) {
+  const site = { "index.html": "1", "m/a.txt": "a", "_headers": password("/m/*") };
+  testApart(`the newest deploy wins, and a put keeps its password although the winner has ${what} _headers`, {
+    site,
+    sides: [
+      async (owner) => {
+        await deploy(owner, { ...site, "loser.txt": "loser", "m/new.txt": "new" });
+        await put(owner, "m/put.txt", "put");
+      },
+      (owner) => deploy(owner, { "index.html": "winner", ...headers }),
+    ],
+    async check(owner) {
+      await put(owner, "m/later.txt", "later");
+      for (const server of [0, 1]) {
+        assertEquals(await visit(owner, "m/new.txt m/put.txt m/later.txt", server), [404, 401, "later"]);
+      }
+      assert((await owner.run("status")).output.includes("www/m/put.txt"));
+      await put(owner, "m/put.txt", "again");
+      assertEquals(await visit(owner, "m/put.txt"), ["again"]);
+      const [, loser = ""] = await list(owner);
+      assertEquals([await rollBack(owner, loser), ...await visit(owner, "loser.txt m/new.txt")], [200, "loser", 401]);
+    },
+  });
+}
+
+for (const [what, headers] of [["no", {}], ["another", { _headers: "/*\n  X-A: b\n" }]] as const) {
+  const site = { "index.html": "1", "m/a.txt": "a" };
+  testApart(`a public file keeps the password that the loser has given it, if the winner has ${what} _headers`, {
+    site,
+    sides: [
+      (owner) => deploy(owner, { ...site, "loser.txt": "loser", "_headers": password("/m/*") }),
+      (owner) => deploy(owner, { ...site, "index.html": "winner", ...headers }),
+    ],
+    async check(owner) {
+      assertEquals([await visit(owner, "m/a.txt", 0), await visit(owner, "m/a.txt", 1)], [[401], [401]]);
+      await put(owner, "_headers", "/m/*\n  ! Basic-Auth\n");
+      assertEquals(await visit(owner, "m/a.txt"), ["a"]);
+    },
+  });
+}
