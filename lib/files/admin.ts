@@ -43,6 +43,9 @@ export interface PreviewBase extends Required<Pick<Preview, "files" | "readers">
   readonly isLost: boolean;
 }
 
+/** Whether a client has the password of a file, or needs none. */
+export type MayUse = (name: string) => boolean | Promise<boolean>;
+
 /** The actions on the whole ring. A client with a key has none of them. */
 export interface Admin {
   /**
@@ -65,7 +68,7 @@ export interface Admin {
   publish(list: string): Promise<FileAnswer>;
   /** Lists the deploys of sites, and makes one live again. Both throw a `ResourceError` to refuse. */
   listDeploys(ask: Omit<DeploysRequest, "type">): Promise<DeploysAnswer>;
-  rollBack(ask: Omit<RollbackRequest, "type">): Promise<RollbackAnswer>;
+  rollBack(ask: Omit<RollbackRequest, "type">, mayUse: MayUse): Promise<RollbackAnswer>;
   /** Asks all live members, unless that was done at most `ageMsMax` ago. */
   health(options?: { readonly ageMsMax?: number }): Promise<Health>;
   /** `undefined` if the ring has no secret. `forget` returns `undefined` if no computer has the name. */

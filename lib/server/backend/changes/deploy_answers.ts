@@ -1,12 +1,13 @@
 /** Answers the requests about deploys: lists them, and makes one live again. */
 import { counted } from "../../../files/access/reader_effects.ts";
+import type { MayUse } from "../../../files/admin.ts";
 import type { Files, Refused } from "../../../files/backend.ts";
 import { lineForKey } from "../../../files/history/key_undo.ts";
 import type { KeyRights } from "../../../files/key_rights.ts";
 import { ResourceError } from "../../../files/problem.ts";
 import { lineOfStep } from "../../../protocol/change_list.ts";
 import { optional } from "../../../protocol/field.ts";
-import { isHeadersFile } from "../../../protocol/records/name.ts";
+import { headersName, isHeadersFile } from "../../../protocol/records/name.ts";
 import type {
   DeploysAnswer,
   DeploysRequest,
@@ -57,7 +58,11 @@ export class DeployAnswers {
     return { type: "DEPLOYS", status: 200, deploys, previews, ...optional("next", next) };
   }
 
-  async rollBack(request: Omit<RollbackRequest, "type">, key?: KeyRights): Promise<RollbackAnswer> {
+  /** `mayUse` tells whether a client over HTTP has the password of a file. */
+  async rollBack(
+    request: Omit<RollbackRequest, "type">,
+    { key, mayUse }: { readonly key?: KeyRights | undefined; readonly mayUse?: MayUse },
+  ): Promise<RollbackAnswer> {
     const [backend, changes, { id, dryRun }] = [this.#backend, this.#changes, request];
     // Older than the plan, so that the ring notices a deploy in between.
     const since = changes.deploys.deployed;
@@ -67,8 +72,13 @@ export class DeployAnswers {
     const { folder, label } = target;
     const keyFrom = key === undefined ? request.keyFrom : key.pastFrom(folder);
     await waitUntil(() => backend.server.isCurrent || backend.findStandIn() !== undefined);
-    const standIn = backend.findStandIn();
-    if (standIn !== undefined && !(backend.server.isCurrent && request.keyFrom)) {
+    const standIn = backend.server.isCurrent ? undefined : backend.findStandIn();
+    if (standIn !== undefined) {
+      if (mayUse !== undefined) {
+        // The other server checks no passwords.
+        const { put, deleted } = await standIn.rollBack({ id, dryRun: true });
+        await assertMayUse([...put.names, ...deleted.names, folder + headersName], { mayUse, id });
+      }
       const relayed = await standIn.rollBack({ id, ...optional("dryRun", dryRun), ...optional("keyFrom", keyFrom) });
       // The verdict of another server is that for the owner.
       const { verdict: { refusal } = {}, ...answer } = relayed;
@@ -81,6 +91,7 @@ export class DeployAnswers {
     if ("status" in steps) throw errorOf(steps);
     const denied = steps.find(({ item }) => key?.mayWrite(item) === false);
     if (key && denied) throw new ResourceError(403, key.refuse("change all files of this deploy").detail);
+    await assertMayUse(steps.map(({ item }) => item), { mayUse, id });
     const { put = [], deleted = [] } = Object.groupBy(steps, ({ to }) => to ? "put" : "deleted");
     const namesOf = (some: typeof steps) => counted(some.map(({ item }) => item), namesBytesMax);
     const lines = steps.map(lineOfStep);
@@ -100,6 +111,16 @@ export class DeployAnswers {
     if (done.status === 412) throw new ResourceError(409, "Somebody has changed the site at this moment; try again");
     if (done.status !== 200) throw errorOf(done);
     return { ...planned, ...optional("copies", done.copies), ...optional("stamp", done.stamp) };
+  }
+}
+
+async function assertMayUse(
+  names: readonly string[],
+  { mayUse, id }: { readonly mayUse: MayUse | undefined; readonly id: string },
+): Promise<void> {
+  for (const name of mayUse === undefined ? [] : names) {
+    if (await mayUse?.(name)) continue;
+    throw new ResourceError(403, `Some of the files have passwords, so do this in a terminal: "ring publish ${id}"`);
   }
 }
 
