@@ -43,8 +43,13 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
   }, {
     name: "publish",
     synonyms: ["promote", "release"],
-    help: "make a preview of `ring sync` live",
+    help: "make a preview live, or roll back to an earlier deploy",
     load: async () => (await import("./files/publish.ts")).publishCommand,
+  }, {
+    name: "deploys",
+    synonyms: ["deployments", "previews"],
+    help: "list the deploys and previews, and show which one is live",
+    load: async () => (await import("./files/deploys.ts")).deploysCommand,
   }],
   "From the ring": [{
     name: "get",

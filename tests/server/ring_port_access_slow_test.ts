@@ -16,6 +16,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
 import { encodeList } from "../../lib/protocol/change_list.ts";
 import { clientSecretIn, encodeKey, keyFileOf, passwordOf } from "../../lib/protocol/internal_files/access_key.ts";
+import { commandId } from "../../lib/protocol/records/command_id.ts";
 import type { ListedFile } from "../../lib/protocol/requests.ts";
 import { HandshakeError } from "../../lib/protocol/wire/handshake.ts";
 import type { Incoming } from "../../lib/protocol/wire/messages.ts";
@@ -72,11 +73,13 @@ interface Prepared {
   readonly stamp: string;
   /** The hash of the list of a preview, which has a file in `team/`. */
   readonly preview: string;
+  /** The ID of a deploy of `team/`. */
+  readonly deploy: string;
 }
 
 /** The messages of clients, by their types. The compiler reports one that is missing. */
 function rowsFor(
-  { stamp, preview }: Prepared,
+  { stamp, preview, deploy }: Prepared,
 ): Readonly<Record<Exclude<Incoming["type"], (typeof memberMessages)[number]["type"]>, readonly Row[]>> {
   const put = (item: string, more = {}) => [{ type: "PUT", item, size, ...more }, content] as const;
   const offer = { length: size, transfer: sha256 };
@@ -153,6 +156,14 @@ function rowsFor(
       ["- AW-- r", { type: "JUDGE", size: 0, contents: [], preview }, undefined, "Somebody else"],
     ],
     PUBLISH: [["- AW-- r", { type: "PUBLISH", list: preview }]],
+    DEPLOYS: [
+      ["- AW-- r", { type: "DEPLOYS", prefix: "" }, undefined, deploy],
+      ["- AW-- r", { type: "DEPLOYS", prefix: "" }, undefined, preview],
+    ],
+    ROLLBACK: [
+      ["- AW-- r", { type: "ROLLBACK", id: deploy, dryRun: true }, undefined, '"put"'],
+      ["- AW-- r", { type: "ROLLBACK", id: deploy }, undefined, '"put"'],
+    ],
     DELETE: [
       ["- A--- r", { type: "DELETE", item: "open/new" }],
       ["- AW-- r", { type: "DELETE", item: "team/new" }],
@@ -209,6 +220,13 @@ testWithNet("each message at the ring's port is for those who may use its files"
     await put(keyFileOf(name), encodeKey(key));
     secrets.set(name, clientSecretIn(passwordOf(secret, key)));
   }
+  const deploy = commandId(Date.now());
+  const command = { command: deploy, what: "sync site/ --to team/" };
+  const deployer = await RingClient.connect(address, { timeoutMs: 20_000, secret, command });
+  using _deployer = { [Symbol.dispose]: () => deployer.close() };
+  const page = await deployer.put("team/page", { size, body: content, beside: true });
+  const line = { name: "team/page", size, sha256, contentType: page.contentType ?? "" };
+  await deployer.change([line], { deploy: { folder: "team/" } });
   const { stamp = "" } = await put("team/budget", "old");
   const later = await put("team/later", "old");
   await put("team/later", "new");
@@ -218,7 +236,7 @@ testWithNet("each message at the ring's port is for those who may use its files"
   const { sha256: preview = "" } = await owner.change(files, { preview: true });
 
   const found: string[] = [];
-  const rows = Object.values(rowsFor({ stamp, preview })).flat();
+  const rows = Object.values(rowsFor({ stamp, preview, deploy })).flat();
   const describe = (allowed: string, message: object, text = "") => `${allowed}  ${JSON.stringify(message)} ${text}`;
   for (const [, message, body, text = ""] of rows) {
     let line = "";

@@ -54,8 +54,8 @@ All files that the command has uploaded or deleted return to their previous stat
 that was changed again since then stays as it is, and its name is printed. To revert an
 undo, or a change that a mirror has made, give its ID.
 
-The deploy of a site is undone whole, or not at all: undo later deploys first. A key can
-undo its own deploy by its ID.
+The deploy of a site is undone whole, with later edits of its files, or not at all. After a
+later deploy, use \`ring publish ID\`. A key can undo its own deploy by its ID.
 `,
   flags: [dryRunFlag, yesFlag],
   read: (given) => ({ id: readCommandId(given), yes: given.has("yes"), dryRun: given.has("dry-run") }),
@@ -181,7 +181,11 @@ async function undo(
     context.print(`undoing ${command}, ${when}: ${describeCommand(undone)}`);
   }
   if (rival !== undefined) await confirmChoice(context, { command, rival, yes: yes || dryRun });
-  const json = { id: command };
+  const edited = steps.filter((step) => step.edited && obstacleTo(step) === undefined).map(({ item }) => item);
+  const json = { id: command, ...(edited.length > 0 && { edited }) };
+  if (edited.length > 0) {
+    context.warn(`This also reverts later edits of ${filesText({ count: edited.length, names: edited })}`);
+  }
   const planMs = performance.now() - began;
   if (dryRun) return await printSteps(context, { steps, json, moved: undone?.moved });
   // If the user repeats `ring undo` too often, it would take back the first upload, and so delete the whole site.
@@ -190,13 +194,17 @@ async function undo(
   context.beginCommand(`undo ${command}`);
   // A smaller plan is quick, even if the connection was slow.
   using _ = steps.length > pageRecordsMax ? showUndoEstimate(context, planMs) : undefined;
-  // The server tells no key whether passwords differ.
-  const hasKey = (await context.connectOptions()).secret?.user !== undefined;
-  for (const { item } of steps.filter(({ item, to }) => hasKey && to && isHeadersFile(item))) {
-    context.warn(`This brings back the older ${item}. If that has other passwords, they work again`);
-  }
+  await warnKeyOfOlderHeaders(context, steps.filter(({ to }) => to).map(({ item }) => item));
   const whole = site !== undefined && { mode: "whole", status, deploy: deployOf(status, [site || "/"]) } as const;
   return await carryOut(context, { steps, json, moved: undone?.moved, yes, ...whole });
+}
+
+/** Warns the user of a key of each `_headers` among restored files. The server tells no key whether passwords differ. */
+export async function warnKeyOfOlderHeaders(context: CommandContext, restored: readonly string[]): Promise<void> {
+  if ((await context.connectOptions()).secret?.user === undefined) return;
+  for (const name of restored.filter((name) => isHeadersFile(name))) {
+    context.warn(`This brings back the older ${name}. If that has other passwords, they work again`);
+  }
 }
 
 /** Shows the other command that the user may mean. Throws unless the user agrees. */

@@ -1,5 +1,5 @@
 /** Types the recipes of the manual in one ring, with the real programs, and then looks at the ring as a stranger. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects } from "@std/assert";
 import type { AccessRow } from "../../../lib/protocol/requests.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { readPage } from "../../support/manual_pages.ts";
@@ -12,7 +12,7 @@ const secret = Secret.generate();
 
 /** The programs that the recipes run. */
 const needsPrograms = needsProgram(
-  ..."curl wget cadaver lftp rclone git duplicity restic aws s3cmd terraform".split(" "),
+  ..."curl wget cadaver lftp rclone git duplicity restic aws s3cmd terraform node".split(" "),
 );
 
 /**
@@ -30,7 +30,6 @@ const typed: readonly (readonly [string | RegExp, string])[] = [
   [/^cadaver .*/gm, "printf 'put a.txt cadaver.txt\\nquit\\n' | $&"],
   [/^lftp .*/gm, "echo 'put a.txt -o lftp.txt' | $&"],
   [/^ring mirror .*/gm, "until_equal $&"],
-  [/npx -y \S+ (.*) --ip example.org/g, "RING_SECRET=$$ci ring $1"],
 ];
 
 /** Runs a mirror, and ends it when it has compared all files. */
@@ -57,12 +56,30 @@ function readRecipes() {
     s3: uses(codeUnder("docs/reference/programs.md", "## S3"), "restic -r s3:$S3/archive backup docs"),
     album: codeUnder("docs/tutorials/home.md", "## 5. An album"),
     secondSite: codeUnder("docs/guides/domain.md", "## A second site"),
-    ci: uses(
-      `ci=$(${quoted("docs/guides/ci.md", /`(ring key add .*?)`/)} | sed -n 's/^password //p')`,
-      quoted("docs/guides/ci.md", /- run: (npx .*)/),
-      quoted("docs/guides/ci.md", /- (npx .*--preview.*)/),
-    ),
+    ci: uses(addCiKey(), ciJob("GitHub", { commit: "a1" }), ciJob("GitLab", { commit: "b1", request: 1 })),
   };
+}
+
+const ciPage = "docs/guides/ci.md";
+
+/** Makes the key of the CI, and saves its password in the file `ci.key`. */
+function addCiKey(): string {
+  return `${quoted(ciPage, /`(ring key add .*?)`/)} | sed -n 's/^password //p' >ci.key`;
+}
+
+/** The command of a job, with the variables of its CI: for a push, or for the pull request with the number `request`. */
+function ciJob(ci: "GitHub" | "GitLab", { commit, request }: { commit: string; request?: number }): string {
+  const [forPush, forRequest] = codeUnder(ciPage, `## ${ci}`, "yaml").match(/(?<=(?:run|script): ).*/g) ?? [];
+  const command = request === undefined ? forPush : forRequest?.replace("${{ github.event.number }}", `${request}`);
+  assert(command, `${ciPage} lacks a job for ${ci}`);
+  const variables = ci === "GitHub"
+    ? `GITHUB_SHA=${commit} GITHUB_OUTPUT=preview.env`
+    : `CI_COMMIT_SHA=${commit} CI_MERGE_REQUEST_IID=${request ?? ""}`;
+  return withCiKey(`export ${variables}; : >preview.env; ${command}`);
+}
+
+function withCiKey(commands: string): string {
+  return `(export RING_SECRET=$(cat ci.key); ${commands})`;
 }
 
 /** The text in a page that the first group of `pattern` matches. */
@@ -98,6 +115,7 @@ class Computer {
       "site/old.html": "old",
       "site-b/index.html": "b",
       "manual/index.html": "manual",
+      "deploy.sh": computer.#fillIn(codeUnder(ciPage, "## The script", "bash")),
       "a.txt": "a",
       "docs/b.txt": "b",
       "Documents/c.txt": "c",
@@ -116,6 +134,7 @@ class Computer {
     const script = [
       // In the background, `exec` lets the signal reach the program.
       `ring() { HOME='${HOME}' \${in_background:+exec} ${program} "$@"; }`,
+      `npx() { HOME='${HOME}' ${program} "\${@:3}"; }; export -f npx`,
       // aws may be installed only for this user, in the home folder.
       `aws() { HOME='${HOME}' command aws "$@"; }`,
       untilEqual,
@@ -155,7 +174,10 @@ class Computer {
   }
 
   #fillIn(text: string): string {
-    return text.replaceAll("10.0.0.1:8043", new URL(webOrigin(this.server)).host)
+    return text.replaceAll("--ip example.org", `--ip ${this.machine.ip}`).replaceAll(
+      "10.0.0.1:8043",
+      new URL(webOrigin(this.server)).host,
+    )
       .replaceAll("10.0.0.1:4043", new URL(pageOrigin(this.server)).host).replaceAll(/\bPASSWORD\b/g, this.#password);
   }
 }
@@ -230,4 +252,54 @@ testOnMachine(
     assertEquals(await openAmong(webOrigin(server), names), ["index.html"]);
   },
   needsPrograms,
+);
+
+testOnMachine(
+  "the CI previews two pull requests, deploys one, undoes a broken deploy, and rolls back",
+  async (machine) => {
+    const server = await machine.startServer([], { env: { RING_SECRET: secret } });
+    const computer = await Computer.open(machine, server);
+    await computer.type(addCiKey());
+    const home = '<a href="/about.html">about</a>';
+    const main = { "index.html": home, "about.html": "about" };
+    const news = { ...main, "index.html": `${home} <a href="/news.html">news</a>`, "news.html": "news" };
+    const broken = { ...main, "about.html": '<a href="/news.html">news</a>' };
+    /** Runs a job in a checkout with these files. */
+    const run = async (site: Record<string, string>, job: string) => {
+      await Deno.remove(machine.path("site"), { recursive: true });
+      await makeFiles(machine.path("site"), site);
+      await computer.type(job);
+    };
+    const previewUrl = () => Deno.readTextFileSync(machine.path("preview.env")).replace(/^PREVIEW=/, "").trim();
+    const read = async (url: string) => await (await fetch(url)).text();
+    const live = `${webOrigin(server)}/`;
+
+    await run(main, ciJob("GitHub", { commit: "main1" }));
+    // The check finds a page that only the preview has.
+    await run(news, ciJob("GitHub", { commit: "news1", request: 1 }));
+    const first = previewUrl();
+    await run({ ...main, "about.html": "about us" }, ciJob("GitLab", { commit: "about1", request: 2 }));
+    const second = previewUrl();
+    assertNotEquals(first, second);
+    assertEquals([await read(`${first}news.html`), await read(`${live}about.html`)], ["news", "about"]);
+
+    // The merge of the first request leaves the preview of the second one as it is.
+    await run(news, ciJob("GitLab", { commit: "main2" }));
+    assertEquals([await read(live), await read(second)], [news["index.html"], home]);
+    // The check misses a page that only the live site has. The URL stays, and shows the new preview.
+    const job = ciJob("GitLab", { commit: "about2", request: 2 });
+    await assertRejects(() => run(broken, job), Error, "Found 1 broken link");
+    assertEquals([previewUrl(), await read(`${second}about.html`)], [second, broken["about.html"]]);
+
+    await assertRejects(() => run(broken, ciJob("GitHub", { commit: "main3" })), Error, "Found 1 broken link");
+    assertEquals([await read(`${live}about.html`), await read(`${live}news.html`)], ["about", "news"]);
+
+    const [list = "", publish = ""] = codeUnder(ciPage, "## Roll back with the key").split("\n");
+    const listed = await computer.type(withCiKey(list));
+    assertMatch(listed, / ci +www\/ +live +main2 /);
+    const [, id = ""] = /^(\w+) .* main1$/m.exec(listed) ?? [];
+    await computer.type(withCiKey(publish.replace("ID", id)));
+    assertEquals([await read(live), await openAmong(webOrigin(server), ["news.html"])], [home, []]);
+  },
+  needsProgram("wget", "node"),
 );

@@ -45,6 +45,7 @@ testOnMachine("a key works at every server until it is removed", async (machine)
   const preview = await deploy("sync", "site/", "--to", "photos/", "--preview", "--json");
   const published = await deploy("publish", JSON.parse(preview.stdout).id);
   assertEquals(published.code, 0, published.stderr);
+  assertMatch((await deploy("deploys")).stdout, /^\w{10} .* ada +photos\/ +live +publish /);
   assertMatch((await first.runClient(["--log", ...flags])).stdout, / ada .* sync site\//);
   // Without the variable, the key of `ring join` is used.
   const env = { XDG_CONFIG_HOME: machine.path("config") };

@@ -173,6 +173,8 @@ function encode(message: Message): Uint8Array {
     case "CHANGE":
     case "JUDGE":
     case "PUBLISH":
+    case "DEPLOYS":
+    case "ROLLBACK":
     case "RESTORE":
     case "PURGE":
     case "DELETED":

@@ -33,6 +33,8 @@ const ofClients: { readonly [Type in Exclude<ClientRequest["type"], "ENDED" | "C
   JUDGE: { size: 0, contents: [] },
   KEEP: { item, sha256 },
   PUBLISH: { list: sha256 },
+  DEPLOYS: { prefix: "" },
+  ROLLBACK: { id: "0abcdefghi" },
   OFFER: { item, length: 1, transfer: sha256 },
   PIECES: { item, sha256, start: 0 },
   READ: { item, sha256, ranges: [] },
