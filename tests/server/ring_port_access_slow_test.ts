@@ -25,7 +25,7 @@ import { stagingFolder } from "../../lib/ring/file_record.ts";
 import { sha256Of } from "../../lib/storage/body.ts";
 import { memberMessages } from "../protocol/sample.ts";
 import { testWithNet } from "../support/permission.ts";
-import { Ring } from "./ring.ts";
+import { ip, Ring } from "./ring.ts";
 import { Wire } from "./wire.ts";
 
 const secret = new Secret(Secret.generate());
@@ -73,7 +73,7 @@ interface Prepared {
   readonly stamp: string;
   /** The hash of the list of a preview, which has a file in `team/`. */
   readonly preview: string;
-  /** The ID of a deploy of `team/`. */
+  /** The ID of a deploy of `team/site/`. */
   readonly deploy: string;
 }
 
@@ -206,7 +206,8 @@ function rowsFor(
 }
 
 testWithNet("each message at the ring's port is for those who may use its files", async () => {
-  await using ring = await Ring.start({ server: { secret } });
+  // Only a ring with visitors records deploys.
+  await using ring = await Ring.start({ server: { secret, web: { ip, port: 0 } } });
   const { address } = ring.server();
   const owner = await RingClient.connect(address, { timeoutMs: 20_000, secret });
   using _ = { [Symbol.dispose]: () => owner.close() };
@@ -221,19 +222,19 @@ testWithNet("each message at the ring's port is for those who may use its files"
     secrets.set(name, clientSecretIn(passwordOf(secret, key)));
   }
   const deploy = commandId(Date.now());
-  const command = { command: deploy, what: "sync site/ --to team/" };
+  const command = { command: deploy, what: "sync site/ --to team/site/" };
   const deployer = await RingClient.connect(address, { timeoutMs: 20_000, secret, command });
   using _deployer = { [Symbol.dispose]: () => deployer.close() };
-  const page = await deployer.put("team/page", { size, body: content, beside: true });
-  const line = { name: "team/page", size, sha256, contentType: page.contentType ?? "" };
-  await deployer.change([line], { deploy: { folder: "team/" } });
+  const page = await deployer.put("team/site/page", { size, body: content, beside: true });
+  const line = { name: "team/site/page", size, sha256, contentType: page.contentType ?? "" };
+  await deployer.change([line], { deploy: { folder: "team/site/" } });
   const { stamp = "" } = await put("team/budget", "old");
   const later = await put("team/later", "old");
   await put("team/later", "new");
   for (const name of Object.keys(readers)) await put(name, name);
   // Nobody can publish this preview, because its file was changed since.
   const files = [{ name: "team/later", replaces: later.stamp ?? "" }];
-  const { sha256: preview = "" } = await owner.change(files, { preview: true });
+  const { sha256: preview = "" } = await owner.change(files, { preview: { folder: "team/" } });
 
   const found: string[] = [];
   const rows = Object.values(rowsFor({ stamp, preview, deploy })).flat();

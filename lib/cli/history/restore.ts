@@ -54,8 +54,8 @@ All files that the command has uploaded or deleted return to their previous stat
 that was changed again since then stays as it is, and its name is printed. To revert an
 undo, or a change that a mirror has made, give its ID.
 
-The deploy of a site is undone whole, with later edits of its files, or not at all. After a
-later deploy, use \`ring publish ID\`. A key can undo its own deploy by its ID.
+The deploy of a site is undone whole, with later edits of its files, or not at all.
+After a later deploy, use \`ring publish ID\`. A key can undo its own deploy by its ID.
 `,
   flags: [dryRunFlag, yesFlag],
   read: (given) => ({ id: readCommandId(given), yes: given.has("yes"), dryRun: given.has("dry-run") }),

@@ -41,7 +41,7 @@ export async function rollBack(
   const request = (client: RingClient) => client.rollBack(id);
   const answer = await context.askPast((client) => context.repeat(client, { request, isIdempotent: false }));
   const json = printChanges(context, { id, answer, dryRun });
-  const hasChanged = answer.stamp !== undefined;
+  const hasChanged = answer.put.count + answer.deleted.count > 0;
   await warnKeyOfOlderHeaders(context, answer.put.names);
   const warned = hasChanged &&
     { ...reportOlderPasswords(context, answer.verdict ?? verdict), ...reportGains(context, verdict) };

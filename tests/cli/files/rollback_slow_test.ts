@@ -35,7 +35,7 @@ testAsOwner("ring deploys lists previews and deploys with their labels, and mark
   const one = await sync(owner, first, " --label v1");
   const two = await sync(owner, second);
   const blog = await sync(owner, first, " --to www/blog/ --label post");
-  const kept = await sync(owner, { "a.html": "a" }, " --no-delete --label lost");
+  const kept = await sync(owner, { ...second, "a.html": "a" }, " --no-delete --label lost");
   assertStringIncludes(kept.output, "The label is not stored");
   const preview = await sync(owner, first, " --preview --name pr-1 --label v3");
   const { output, json = {} } = await owner.run("deploys");

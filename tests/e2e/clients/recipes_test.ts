@@ -298,7 +298,7 @@ testOnMachine(
     const listed = await computer.type(withCiKey(list));
     assertMatch(listed, / ci +www\/ +live +main2 /);
     const [, id = ""] = /^(\w+) .* main1$/m.exec(listed) ?? [];
-    await computer.type(withCiKey(publish.replace("ID", id)));
+    await computer.type(withCiKey(publish.replace(/\b\w{10}\b/, id)));
     assertEquals([await read(live), await openAmong(webOrigin(server), ["news.html"])], [home, []]);
   },
   needsProgram("wget", "node"),
