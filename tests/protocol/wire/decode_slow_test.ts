@@ -178,6 +178,7 @@ Deno.test("decode refuses each message with a required field missing or null", (
         (key === "size" && value.type === "FORWARD") ||
         (key === "bytes" && value.type === "ENDED") ||
         (["lost", "ageMs"].includes(key) && value.type === "PLAN") ||
+        (["dryRun", "keyFrom", "verdict"].includes(key) && value.type === "ROLLBACK") ||
         (key === "files" && value.type === "PACK" && "status" in value) ||
         (key === "wall" && value.type === "INSERT");
       if (isOptional) continue;
