@@ -1,97 +1,111 @@
-/** Deploys: previews that are not live yet, and those that were made live, with Undo. */
-import type { Preview } from "../../protocol/http_replies.ts";
+/** Deploys: previews that are not live yet, and the deploys of each site, any of which can be made live again. */
+import type { Preview, Replies } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
+import { formatExactly, formatMoment } from "../../status/units.ts";
 import { home, isOutsideSite, publicUrl, ringUrl } from "../addresses.ts";
-import { authorOf } from "./authors.ts";
-import { beginCommand, send } from "../command.ts";
+import { beginCommand, call, type Done } from "../command.ts";
 import { copyLine } from "../controls/copy_line.ts";
-import { onPress } from "../controls/presses.ts";
-import { element, find, replaceContent } from "../shared/element.ts";
-import type { History } from "./history.ts";
-import { deedItem } from "./history_view.ts";
 import { icon } from "../controls/icon.ts";
+import { onPress } from "../controls/presses.ts";
+import { ask } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
-import { formatExactly, formatMoment } from "../../status/units.ts";
+import { element, find, replaceContent } from "../shared/element.ts";
+import { authorOf } from "./authors.ts";
+import { describeReaders } from "./undoing.ts";
 
-/** The most live deploys that are shown. */
-const liveMax = 10;
+type Deploy = Replies["deploys.json"]["deploys"][number];
 
-/** Shows the previews, and makes them live. */
+/** Shows the previews and the deploys, and makes them live. */
 export class Deploys {
   #ring;
-  #history;
   #actions;
   #previews = find("previews", HTMLElement);
-  #live = find("live", HTMLElement);
-  /** The previews that are shown, as JSON. They are rendered again only after a change, to keep the focus. */
+  #deploys = find("live", HTMLElement);
+  /** The lists that are shown, as JSON. They are rendered again only after a change, so that no click is lost. */
   #shown = "";
-  /** The number of previews. */
-  #count = 0;
+  /** The number of pages of deploys that the user has asked for. */
+  #pages = 1;
+  /** The number of loads that have begun, and the number of the last one that was shown. Answers may overtake. */
+  #loads = { begun: 0, shown: 0 };
+  /** Whether there is a preview or a deploy. */
+  isUsed = false;
 
-  constructor(
-    ring: Ring,
-    history: History,
-    actions: { onDone: (done: { text: string; command?: string }) => void; onUndo: (command: string) => void },
-  ) {
+  constructor(ring: Ring, actions: { onDone: (done: Done) => void; onUndo: (command: string) => Promise<void> }) {
     this.#ring = ring;
-    this.#history = history;
     this.#actions = actions;
   }
 
-  /** Whether there is a preview, or a folder was made live as a whole. */
-  get isUsed(): boolean {
-    return this.#count > 0 || this.#history.deeds.some(({ isDeploy }) => isDeploy);
+  /** Reads the previews and the deploys again, and shows them. */
+  async load(): Promise<void> {
+    const load = ++this.#loads.begun;
+    const [previews, deploys] = await Promise.all([readJson("previews.json"), this.#readDeploys()]);
+    if (load < this.#loads.shown) return;
+    if (previews === undefined || deploys === undefined) {
+      const text = "To see deploys, log in with the ring's secret.";
+      if (this.#shown === "") this.#previews.replaceChildren(element("p", { class: "soft" }, text));
+      return;
+    }
+    this.#loads.shown = load;
+    const shown = JSON.stringify([previews, deploys]);
+    if (shown === this.#shown) return;
+    this.#shown = shown;
+    this.isUsed = previews.previews.length + deploys.deploys.length > 0;
+    this.#showPreviews(previews.previews);
+    this.#showDeploys(deploys);
   }
 
-  /** Reads the previews again, and shows them and the live deploys. */
-  async load(): Promise<void> {
-    this.showLive();
-    const previews = (await readJson("previews.json"))?.previews;
-    if (previews === undefined && this.#shown === "") {
-      const text = "To see previews, log in with the ring's secret.";
-      this.#previews.replaceChildren(element("p", { class: "soft" }, text));
+  async #readDeploys(): Promise<Replies["deploys.json"] | undefined> {
+    let all = await readJson("deploys.json");
+    for (let pages = 1; pages < this.#pages && all?.next !== undefined; pages++) {
+      const older = await readJson("deploys.json", { before: all.next });
+      all = older && { ...older, deploys: [...all.deploys, ...older.deploys] };
     }
-    const shown = JSON.stringify(previews);
-    if (previews === undefined || shown === this.#shown) return;
-    this.#shown = shown;
-    this.#count = previews.length;
-    this.#previews.replaceChildren(
+    return all;
+  }
+
+  #showPreviews(previews: readonly Preview[]): void {
+    replaceContent(
+      this.#previews,
       ...(previews.length === 0
         ? [
           element("p", { class: "soft" }, "Look at a site before it is live. This makes a preview:"),
           copyLine("ring sync site/ --preview"),
         ]
-        : [element("ol", {}, ...previews.map((preview) => this.#item(preview)))]),
+        : [element("ol", {}, ...previews.map((preview) => this.#previewItem(preview)))]),
     );
   }
 
-  /** Shows the latest live deploys of the history. */
-  showLive(): void {
-    const deeds = this.#history.deeds.filter(({ isDeploy }) => isDeploy).slice(0, liveMax);
-    const { onUndo } = this.#actions;
-    const items = deeds.map((deed) => deedItem(deed, { onUndo, when: formatMoment(deed.at) }));
+  #showDeploys({ deploys, next }: Replies["deploys.json"]): void {
+    const older = element("button", { type: "button" }, "Older");
+    onPress(older, () => {
+      this.#pages++;
+      return this.load();
+    });
     replaceContent(
-      this.#live,
-      ...(items.length === 0 ? [] : [element("h2", { class: "sub" }, "Made live"), element("ol", {}, ...items)]),
+      this.#deploys,
+      ...(deploys.length === 0 ? [] : [
+        element("h2", { class: "sub" }, "Made live"),
+        element("ol", {}, ...deploys.map((deploy) => this.#deployItem(deploy))),
+      ]),
+      ...(next === undefined ? [] : [older]),
     );
   }
 
-  #item(preview: Preview): HTMLLIElement {
-    const { folder, files, by, made, until } = preview;
-    const place = folder === "" ? "All files" : folder;
-    const count = files === undefined ? "" : `, ${countText(files, "file")}`;
+  #previewItem(preview: Preview): HTMLLIElement {
+    const { folder, files, name, label, until } = preview;
+    const count = files === undefined ? undefined : countText(files, "file");
     const open = { class: "button", target: "_blank", rel: "noopener" };
     const publish = element("button", { type: "button", class: "primary" }, "Make live");
-    onPress(publish, () => this.#publish(preview));
+    onPress(publish, () => this.#publish(preview.id, folder === "" ? "The preview" : `The preview of ${folder}`));
     const words = element(
       "div",
       {},
-      element("p", {}, element("b", {}, place), count),
+      headline([name, folder || "All files", count, label]),
       element(
         "small",
         { title: `Kept until ${formatExactly(Date.parse(until))}` },
-        `${by === undefined ? "" : `${authorOf({ by }, this.#ring)}, `}not live yet`,
+        listText([authorOf(preview, this.#ring), "not live yet"]),
       ),
       element(
         "div",
@@ -103,30 +117,84 @@ export class Deploys {
           : [element("a", { ...open, href: this.#urlOf(preview) }, icon("out"), "Open")],
       ),
     );
-    const time = element("time", { datetime: made }, formatMoment(Date.parse(made)));
-    return element("li", {}, time, element("span", { class: "sym" }, icon("layers")), words);
+    return element("li", {}, timeOf(preview), element("span", { class: "sym" }, icon("layers")), words);
+  }
+
+  #deployItem(deploy: Deploy): HTMLLIElement {
+    const { id, folder, label, isLive } = deploy;
+    const action = isLive ? "Undo" : "Make live";
+    const button = element("button", { type: "button", "aria-label": `${action}: deploy ${id}` }, action);
+    onPress(button, () => isLive ? this.#actions.onUndo(id) : this.#askAndRollBack(deploy));
+    const details = listText([isLive ? "Live now" : undefined, authorOf(deploy, this.#ring), id]);
+    return element(
+      "li",
+      { "aria-current": isLive ? "true" : false },
+      timeOf(deploy),
+      element("span", { class: isLive ? "sym good" : "sym" }, icon(isLive ? "check" : "up")),
+      element("div", {}, headline([folder || "All files", label]), element("small", {}, details)),
+      // Both actions need older versions.
+      ...(this.#ring.status?.undoBytes === undefined ? [] : [button]),
+    );
   }
 
   /** The address of a preview: at a domain that shows its folder, or else at the server that the page came from. */
-  #urlOf({ id, folder, hasOwnOrigin }: Preview): string {
+  #urlOf({ id, alias = id, folder, hasOwnOrigin }: Preview): string {
     const url = publicUrl(folder, this.#ring.status);
     const root = url.startsWith(home) ? home : new URL("/", url).href;
-    const address = new URL(`preview/${id}/${url.slice(root.length)}`, ringUrl(root));
+    const address = new URL(`preview/${alias}/${url.slice(root.length)}`, ringUrl(root));
     // The service worker of the site does not answer at this spelling of its host name.
     if (hasOwnOrigin) address.hostname += ".";
     return address.href;
   }
 
-  async #publish({ id, folder }: Preview): Promise<void> {
+  async #askAndRollBack({ id, folder, label, made }: Deploy): Promise<void> {
+    const { onDone } = this.#actions;
+    const plan = await call("publish", { id, "dry-run": "" });
+    if ("error" in plan) return onDone({ text: `Not made live: ${plan.error}` });
+    const { files, refusal } = plan.json;
+    const place = folder || "the site";
+    if (refusal !== undefined) return onDone({ text: `Not made live: ${refusal}` });
+    if (files === 0) return onDone({ text: `Nothing to change: ${place} already has the files of this deploy` });
+    const moment = formatExactly(Date.parse(made));
+    const answer = await ask({
+      title: `Make ${label === undefined ? "this deploy" : `"${label}"`} live?`,
+      text: [
+        `This changes ${countText(files, "file")}, so that ${place} is as it was on ${moment}`,
+        ...describeReaders(plan.json),
+        "You can undo it.",
+      ].join(". "),
+      confirm: "Make live",
+    });
+    if (answer !== undefined) await this.#publish(id, `The deploy of ${moment}`);
+  }
+
+  /**
+   * Makes a preview or a deploy live.
+   *
+   * @param subject of the sentence that reports the success
+   */
+  async #publish(id: string, subject: string): Promise<void> {
     const { id: command, headers } = beginCommand(`publish ${id.slice(0, 12)}`);
-    const answer = await send(ringUrl(home, `publish?id=${id}`), { method: "POST", headers });
-    const what = folder === "" ? "The preview" : `The preview of ${folder}`;
+    const answer = await call("publish", { id }, { headers });
     this.#actions.onDone(
       "error" in answer
         ? { text: `Not made live: ${answer.error}` }
-        : { text: `${what} is live on all servers`, command },
+        : { text: `${subject} is live on all servers`, command },
     );
-    this.#history.refresh();
     await this.load();
   }
+}
+
+/** The first line of a row. Its first part is bold. */
+function headline(parts: readonly (string | undefined)[]): HTMLElement {
+  const [first = "", ...others] = parts.filter((part) => part !== undefined);
+  return element("p", {}, element("b", {}, first), ...others.map((part) => `, ${part}`));
+}
+
+function listText(parts: readonly (string | undefined)[]): string {
+  return parts.filter((part) => part !== undefined).join(", ");
+}
+
+function timeOf({ made }: { made: string }): HTMLElement {
+  return element("time", { datetime: made }, formatMoment(Date.parse(made)));
 }

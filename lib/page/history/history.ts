@@ -53,8 +53,6 @@ export interface Deed {
   isUndone?: boolean;
   /** Whether files were deleted, and none put. */
   isDeletion?: boolean;
-  /** Whether a folder was made live as a whole. */
-  isDeploy?: boolean;
 }
 
 /**
@@ -214,7 +212,6 @@ export function describeCommands(commands: readonly Command[], canUndo: boolean)
       icon: target !== "" ? "back" : isMove || count === 0 ? "folder" : put === 0 && deleted > 0 ? "bin" : "up",
       ...(canUndo && id !== "" && !isUndone && !isPurge ? { undo: id } : {}),
       isUndone,
-      ...(kind.type === "deploy" ? { isDeploy: true } : {}),
       ...(put === 0 && deleted > 0 ? { isDeletion: true } : {}),
     };
   });

@@ -46,7 +46,7 @@ export class HistoryParts {
     const undoing = this.#undoing = new Undoing(history, { actions, onDone });
     const onUndo = (command: string) => undoing.askAndUndo(command);
     this.#view = new HistoryView(history, { onUndo, onRestore: (at) => undoing.restoreTo(at) });
-    this.#deploys = new Deploys(ring, history, { onDone, onUndo });
+    this.#deploys = new Deploys(ring, { onDone, onUndo });
     this.#trash = new TrashButton(page);
     this.timeSlider = new TimeSlider({
       onLook: (at) => {

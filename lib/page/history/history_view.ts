@@ -124,21 +124,13 @@ export class HistoryView {
   }
 }
 
-/**
- * One entry of the history, with a button "Undo" if it can be undone.
- *
- * @param options `when` replaces the time of day
- */
-export function deedItem(
+/** One entry of the history, with a button "Undo" if it can be undone. */
+function deedItem(
   deed: Deed,
-  { onUndo, when = clockOf(deed.at), pictures = [] }: {
-    onUndo: (command: string) => void;
-    when?: string;
-    pictures?: readonly HTMLElement[];
-  },
+  { onUndo, pictures = [] }: { onUndo: (command: string) => void; pictures?: readonly HTMLElement[] },
 ): HTMLLIElement {
   const { at, text, by, more, names = [], undo, isUndone } = deed;
-  const time = element("time", { datetime: new Date(at).toISOString() }, when);
+  const time = element("time", { datetime: new Date(at).toISOString() }, clockOf(at));
   const links = names.flatMap((
     name,
     index,

@@ -1,5 +1,5 @@
 /** Undoes commands and restores earlier states: asks where that is needed, and says what has come back. */
-import type { Undone } from "../../protocol/http_replies.ts";
+import type { Undone, VerdictCounts } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
 import { describeGains } from "../../protocol/gain_sentences.ts";
 import { formatExactly } from "../../status/units.ts";
@@ -36,7 +36,9 @@ export class Undoing {
     const more = deleted > names.length ? " …" : "";
     const readers = describeReaders(plan.done);
     const which = moved > 0 ? `It also moves ${countText(moved, "file")} back` : names.join(", ") + more;
-    const deletion = `${which}. You can bring ${deleted === 1 ? "it" : "them"} back`;
+    // The command of a deploy may be older than the history that was read.
+    const named = moved + names.length === 0 ? "" : `${which}. `;
+    const deletion = `${named}You can bring ${deleted === 1 ? "it" : "them"} back`;
     const { opened, otherPasswords, gains = [] } = plan.done;
     const asks = deleted || opened || otherPasswords || gains.some(({ deletedBefore }) => deletedBefore);
     const answer = !asks ? "" : await ask({
@@ -123,7 +125,7 @@ function countApart({ restored, deleted, moved = 0, ...rest }: Undone): Undone &
 }
 
 /** The sentences about the people who read files again after an undo or a restore. */
-export function describeReaders({ opened, otherPasswords, gains }: Undone): string[] {
+export function describeReaders({ opened, otherPasswords, gains }: VerdictCounts): string[] {
   return [
     ...opened ? [`Everybody can read ${countText(opened, "file")} again`] : [],
     ...describeGains(gains),
