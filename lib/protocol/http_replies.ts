@@ -59,6 +59,8 @@ export interface Replies {
   "photo-link": { link: string };
   "previews.json": { previews: readonly Preview[] };
   "deploys.json": { deploys: readonly Dated<ListedDeploy, "made">[]; next?: string | undefined };
+  /** Only the rollback to a deploy has a dry run and a verdict. */
+  "publish": { id: string; files: number } & Maybe<{ copies: number }> & VerdictCounts;
   "relink": { name: string };
   /** The restore of one version. Its dry run, and that of a folder, answer as an undo does. */
   "restore": { name: string } & Maybe<{ copies: number; otherPasswords: number }>;
@@ -87,6 +89,8 @@ export interface Undone extends VerdictCounts {
   names: string[];
   /** How many files only get an earlier name back. They count as restored and as deleted. */
   moved?: number | undefined;
+  /** How many files of a deploy were edited since. Its undo reverts these edits, too. */
+  edited?: number | undefined;
   /** Only if no file has changed: how many empty folders have come back, and how many are removed. */
   restoredFolders?: number | undefined;
   deletedFolders?: number | undefined;
