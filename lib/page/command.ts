@@ -91,7 +91,9 @@ export async function changeBack(
       if (part.refusal !== undefined && ("dry-run" in parameters || part.restored + part.deleted === 0)) {
         return { error: part.refusal };
       }
-      for (const effect of ["opened", "moved", "otherPasswords", "restoredFolders", "deletedFolders"] as const) {
+      for (
+        const effect of ["opened", "moved", "edited", "otherPasswords", "restoredFolders", "deletedFolders"] as const
+      ) {
         done[effect] = (done[effect] ?? 0) + (part[effect] ?? 0);
       }
       done.gains = [...done.gains ?? [], ...part.gains ?? []];

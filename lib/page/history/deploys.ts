@@ -154,12 +154,13 @@ export class Deploys {
     const { files, refusal } = plan.json;
     const place = folder || "the site";
     if (refusal !== undefined) return onDone({ text: `Not made live: ${refusal}` });
-    if (files === 0) return onDone({ text: `Nothing to change: ${place} already has the files of this deploy` });
     const moment = formatExactly(Date.parse(made));
     const answer = await ask({
       title: `Make ${label === undefined ? "this deploy" : `"${label}"`} live?`,
       text: [
-        `This changes ${countText(files, "file")}, so that ${place} is as it was on ${moment}`,
+        files === 0
+          ? `This changes no file: ${place} is already as it was on ${moment}`
+          : `This changes ${countText(files, "file")}, so that ${place} is as it was on ${moment}`,
         ...describeReaders(plan.json),
         "You can undo it.",
       ].join(". "),

@@ -23,7 +23,7 @@ export class Undoing {
     this.#onDone = onDone;
   }
 
-  /** Undoes a command of the history. Asks first if this deletes files, or lets others read some. */
+  /** Undoes a command of the history. Asks first if this deletes files, reverts later edits, or lets others read some. */
   askAndUndo(command: string): Promise<void> {
     return this.#actions.run({ text: "Undoing", subjects: [command] }, () => this.#askAndUndo(command));
   }
@@ -39,11 +39,12 @@ export class Undoing {
     // The command of a deploy may be older than the history that was read.
     const named = moved + names.length === 0 ? "" : `${which}. `;
     const deletion = `${named}You can bring ${deleted === 1 ? "it" : "them"} back`;
-    const { opened, otherPasswords, gains = [] } = plan.done;
-    const asks = deleted || opened || otherPasswords || gains.some(({ deletedBefore }) => deletedBefore);
+    const { edited, opened, otherPasswords, gains = [] } = plan.done;
+    const edits = edited ? [`This also reverts the later edits of ${countText(edited, "file")}`] : [];
+    const asks = deleted || edited || opened || otherPasswords || gains.some(({ deletedBefore }) => deletedBefore);
     const answer = !asks ? "" : await ask({
       title: deleted === 0 ? "Undo this?" : `Undo this, and delete ${countText(deleted, "file")}?`,
-      text: `${[...deleted === 0 ? [] : [deletion], ...readers].join(". ")}.`,
+      text: `${[...deleted === 0 ? [] : [deletion], ...edits, ...readers].join(". ")}.`,
       confirm: "Undo",
     });
     if (answer !== undefined) await this.undo({ command });

@@ -13,10 +13,11 @@ Deno.test({
     withRealScene(async ({ machine, servers: [server], sites: [first = "", second], accessFlags, watched }) => {
       const { page } = watched;
       await Deno.mkdir(machine.path("site"));
+      const run = async (...words: string[]) =>
+        assertEquals((await server!.runClient([...words, ...accessFlags])).code, 0);
       const sync = async (text: string, ...flags: string[]) => {
         await Deno.writeTextFile(machine.path("site", "index.html"), text);
-        const { code } = await server!.runClient(["--sync", "site", "--to", "www/docs/", ...flags, ...accessFlags]);
-        assertEquals(code, 0);
+        await run("--sync", "site", "--to", "www/docs/", ...flags);
       };
       assertEquals(await page.isVisible("#deploys-tab"), false);
       await page.evaluate("location.hash = '#/deploys'");
@@ -61,11 +62,11 @@ Deno.test({
       await watched.waitForText(live, "www/docs/, v1");
       await watched.waitForCount("#live li", 3);
 
-      // The first deploy has the same files as the rollback to it.
-      await page.click("#live li:last-child button");
-      await watched.waitForText("#toast-text", "Nothing to change");
-
+      await Deno.writeTextFile(machine.path("index.html"), "hotfix");
+      await run("--put", "index.html", "--to", "www/docs/");
       await page.click(`${live} button`);
+      await watched.waitForText("#question-text", "This also reverts the later edits of 1 file.");
+      await page.click("#question-confirm");
       await waitForFile(`${second}/docs/index.html`, "new");
       await watched.waitForText(live, "www/docs/, v2");
       watched.assertNoComplaint();
