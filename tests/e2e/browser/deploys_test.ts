@@ -13,11 +13,13 @@ Deno.test({
     withRealScene(async ({ machine, servers: [server], sites: [first = "", second], accessFlags, watched }) => {
       const { page } = watched;
       await Deno.mkdir(machine.path("site"));
-      const run = async (...words: string[]) =>
-        assertEquals((await server!.runClient([...words, ...accessFlags])).code, 0);
+      const run = async (...words: string[]) => {
+        const { code, stderr } = await machine.run([...words, ...server!.clientFlags, ...accessFlags]);
+        assertEquals(code, 0, stderr);
+      };
       const sync = async (text: string, ...flags: string[]) => {
         await Deno.writeTextFile(machine.path("site", "index.html"), text);
-        await run("--sync", "site", "--to", "www/docs/", ...flags);
+        await run("sync", "site/", "--to", "www/docs/", ...flags);
       };
       assertEquals(await page.isVisible("#deploys-tab"), false);
       await page.evaluate("location.hash = '#/deploys'");
@@ -63,7 +65,7 @@ Deno.test({
       await watched.waitForCount("#live li", 3);
 
       await Deno.writeTextFile(machine.path("index.html"), "hotfix");
-      await run("--put", "index.html", "--to", "www/docs/");
+      await run("put", "index.html", "--to", "www/docs/");
       await page.click(`${live} button`);
       await watched.waitForText("#question-text", "This also reverts the later edits of 1 file.");
       await page.click("#question-confirm");
