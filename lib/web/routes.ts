@@ -211,7 +211,7 @@ export const routes: readonly Route[] = [
     forKeys: true,
     handle: (routes, call) => routes.moveFiles(call),
   },
-  { path: "_ring/publish", ...adminAction(actions.publish) },
+  { path: "_ring/publish", ...adminAction(actions.publish, { hasDryRun: true }) },
   { path: "_ring/forget", ...adminAction(actions.forget) },
   { path: "_ring/computers.json", ...adminAction(actions.listComputers), methods: get },
   { path: "_ring/access.json", ...adminAction(actions.listAccess), methods: get, needsSecret: true },
@@ -281,8 +281,8 @@ function action(act: actions.Action, { hasDryRun = false } = {}): Omit<Route, "p
 }
 
 /** The route of such an action must not be `forKeys`. */
-function adminAction(act: actions.AdminAction): Omit<Route, "path"> {
+function adminAction(act: actions.AdminAction, { hasDryRun = false } = {}): Omit<Route, "path"> {
   const handle: Handle = (routes, call) =>
-    action((context) => act(context, routes.adminFor(call))).handle(routes, call);
+    action((context) => act(context, routes.adminFor(call)), { hasDryRun }).handle(routes, call);
   return { methods: post, right: "write", handle };
 }

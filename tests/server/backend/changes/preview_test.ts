@@ -232,6 +232,7 @@ Deno.test({
 
     assertEquals((await send("POST", `/_ring/publish?id=${id}`, {})).status, 401);
     assertEquals((await send("POST", "/_ring/publish?id=1")).status, 400);
+    assertEquals((await send("POST", `/_ring/publish?id=${id}&dry-run`)).status, 400);
     const command = commandId(Date.now());
     const published = await send("POST", `/_ring/publish?id=${id}`, {
       ...headers,
