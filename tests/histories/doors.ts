@@ -259,14 +259,14 @@ export async function tryDoors(round: Round): Promise<Sightings> {
   return { sent: allSent, listed };
 }
 
-/** Opens the newest previews, also outdated ones, and returns a door for each. */
+/** Opens the newest previews, and returns a door for each. */
 function enterPreviews({ server, model }: Round): Promise<PreviewDoor[]> {
   return Promise.all(
     [...model.previews.values()].slice(-previewsMax).map(async (preview) => {
       const entered = cookiesIn(
         await server.send(visitors.stranger, {
           method: "GET",
-          path: `_ring/preview/${preview.hash}/?over-live-site`,
+          path: `_ring/preview/${preview.hash}/`,
           origin: "site",
         }),
       );

@@ -55,6 +55,7 @@ import {
 import { Ring, type Server } from "./servers.ts";
 import { StatusModel } from "./status_model.ts";
 import { builtSites } from "./steps/built_sites.ts";
+import { splitDeploys } from "./steps/split_deploys.ts";
 import { deploysAndFaults } from "./steps/deploys_and_faults.ts";
 import { dueFiles } from "./steps/due_files.ts";
 import { kinds } from "./steps/kinds.ts";
@@ -102,7 +103,7 @@ export async function playSeed({ seed, steps, isQuick, hasMirrors, isLarge }: Se
   return history.played;
 }
 
-/** Plays the deploys of a seed: between faults, and then by two deployers. */
+/** Plays the deploys of a seed: between faults, by two deployers, and on three sides of a partition. */
 export async function playDeploys({ seed }: Seeded): Promise<Played> {
   const setup = { servers: 1 };
   await using history = await History.start(setup);
@@ -110,6 +111,9 @@ export async function playDeploys({ seed }: Seeded): Promise<Played> {
   await history.play({ id: 1, do: "deploysAndFaults", ...deploysAndFaults.choose(dice) }, "none");
   if (history.holds) {
     await history.play({ id: 2, do: "builtSites", ...builtSites.choose(dice) }, "none");
+  }
+  if (history.holds) {
+    await history.play({ id: 3, do: "splitDeploys", ...splitDeploys.choose(dice) }, "none");
   }
   return history.played;
 }

@@ -92,7 +92,7 @@ export const rules = {
   /** A server that has the site answers visitors without a message to another one, whatever else it lacks. */
   visitors: ({ result }: Evidence) => result.unserved ?? [],
 
-  /** A site, or a preview that does not say otherwise, is one that somebody built. */
+  /** A site or a preview is one that somebody built. After a partition, it is the newest one. */
   built: ({ result }: Evidence) => result.unbuilt ?? [],
 
   /** A list for a program is complete, or an error. It is an error only while files are out of reach. */

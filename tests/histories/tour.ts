@@ -141,7 +141,14 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
       ["deploy", "ci", "style"],
       ["put"],
       ["undo", "key", 0],
+      ["rollback", 1],
     ],
+  },
+  {
+    do: "splitDeploys",
+    events: [[0, "put", "members"], [1, "add", "staff"], [2, "rename", "members"]],
+    meeting: "network",
+    order: [0, 1, 2],
   },
   { do: "onlyCopies", room: 4, events: ["photos", "leave", "first", "restart", "loseLog", "remove", "forget"] },
   {

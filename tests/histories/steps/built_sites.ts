@@ -1,9 +1,9 @@
 /**
- * A step for the rule `built`. The owner's laptop and CI deploy one site, fail to read it, undo, preview and publish.
+ * A step for the rule `built`. The owner's laptop and CI deploy one site, fail to read it, undo, preview, publish and roll back.
  *
  * The model keeps the builds, and a stack of the deploys that are not undone. After each event, both servers have to show
- * the build at the top of that stack. A preview has to show its own build, or say that it is outdated. Only the one file
- * that the owner puts and deletes by hand is exempt.
+ * the build at the top of that stack. A preview has to show its own build. Only the one file that the owner puts and
+ * deletes by hand may differ.
  */
 import { dirname } from "node:path";
 import { makeUnreadable } from "../../support/unreadable.ts";
@@ -56,7 +56,7 @@ type SiteEvent =
   | readonly ["failScan", Deployer, typeof flaws[number]]
   | readonly ["obstruct", Deployer, keyof typeof obstacles]
   | readonly ["undo", "cli" | "page" | "key", back: number]
-  | readonly ["publish", back: number]
+  | readonly ["publish" | "rollback", back: number]
   | readonly ["put" | "delete"];
 
 const eventCount = 16;
@@ -71,7 +71,8 @@ function chooseEvent(dice: Dice): SiteEvent {
     { weight: 2, event: ["obstruct", deployer, dice.pick(Object.keys(obstacles) as (keyof typeof obstacles)[])] },
     { weight: 6, event: ["undo", dice.pick(["cli", "page", "key"] as const), back] },
     { weight: 1, event: ["publish", back] },
-    { weight: 1, event: [dice.pick(["put", "delete"] as const)] },
+    { weight: 3, event: ["rollback", dice.pick([0, 1, 2, 4])] },
+    { weight: 3, event: [dice.pick(["put", "delete"] as const)] },
   ]).event;
 }
 
@@ -106,13 +107,16 @@ interface Deploy {
   readonly id: string;
   readonly by: Deployer;
   readonly build: Build;
+  /** Present if it has written the file {@linkcode byHand}: the content that it has replaced. */
+  readonly wrote?: { readonly over: string | undefined };
 }
 
 interface Preview {
   readonly hash: string;
   readonly build: Build;
-  /** The paths that it takes from the live site. */
-  readonly taken: readonly string[];
+  /**
+   * Where its file {@linkcode byHand} comes from, and whether the owner has deleted that since. */
+  notice: "own" | "taken" | "withdrawn";
 }
 
 /** The two deployers, and the model. */
@@ -121,6 +125,8 @@ class Team {
   readonly #actors: Readonly<Record<Deployer, Actor>>;
   readonly #folder: string;
   readonly #deploys: Deploy[] = [];
+  /** All deploys, also those that are undone. */
+  readonly #listed: Deploy[] = [];
   #previews: Preview[] = [];
   /** The sources that both deployers build. */
   #head: Build = new Map([["style.css", "style 0"], [byHand, "notice 0"]]);
@@ -128,6 +134,8 @@ class Team {
   readonly #paths = new Set<string>();
   #count = 0;
   #isTouched = false;
+  /** The content of the file {@linkcode byHand} before the current event. */
+  #notice: string | undefined;
 
   constructor(actors: Readonly<Record<Deployer, Actor>>, folder: string) {
     this.#actors = actors;
@@ -150,6 +158,8 @@ class Team {
         return await this.#undo(event[1], event[2]);
       case "publish":
         return await this.#publish(event[1]);
+      case "rollback":
+        return await this.#rollBack(event[1]);
       case "put":
       case "delete":
         return await this.#changeByHand(event[0]);
@@ -159,30 +169,41 @@ class Team {
   /** Compares the site and the previews of one server with the model. */
   async check(server: Server): Promise<void> {
     const live = await this.#visit(server);
+    this.#notice = live.get(byHand);
     const wrong = differences(live, this.#deploys.at(-1)?.build).filter((path) => path !== byHand || !this.#isTouched);
     if (wrong.length > 0) this.found.push(`${server.name} shows a site that nobody has built: ${wrong.join(", ")}`);
-    for (const { hash, build, taken } of this.#previews) {
-      const enter = (query = "") => this.#get(server, { path: `_ring/preview/${hash}/${query}` });
-      const entered = await enter();
-      if (taken.some((path) => live.get(path) !== build.get(path))) {
-        const { text } = await this.#get(server, { path: "", cookie: cookiesIn(await enter("?over-live-site")) });
-        if (entered.status !== 410 || !text.includes("outdated")) {
-          this.found.push("a preview does not say that it is outdated");
-        }
-      } else if (entered.status !== 303) {
-        this.found.push(`a whole preview answers ${entered.status}`);
-      } else {
-        const mixed = differences(await this.#visit(server, cookiesIn(entered)), build);
-        if (mixed.length > 0) this.found.push(`a preview shows a site that nobody has built: ${mixed.join(", ")}`);
+    for (const { hash, build, notice } of this.#previews) {
+      const entered = await this.#get(server, { path: `_ring/preview/${hash}/` });
+      if (entered.status !== 303) {
+        this.found.push(`a preview answers ${entered.status}`);
+        continue;
       }
+      const shown = await this.#visit(server, cookiesIn(entered));
+      const mixed = differences(shown, build).filter((path) => path !== byHand);
+      if (shown.get(byHand) !== (notice === "withdrawn" ? undefined : build.get(byHand))) mixed.push(byHand);
+      if (mixed.length > 0) this.found.push(`a preview shows a site that nobody has built: ${mixed.join(", ")}`);
     }
   }
 
   async #preview(by: Deployer, build: Build): Promise<void> {
     const live = await this.#visit(this.#actors[by].server);
     const [, hash = ""] = /_ring\/preview\/(\w+)/.exec(this.#require(await this.#sync(by, "--preview")).text) ?? [];
-    const taken = [...build.keys()].filter((path) => live.get(path) === build.get(path));
-    this.#previews = [...this.#previews.slice(-1), { hash, build, taken }];
+    const notice = live.get(byHand) === build.get(byHand) ? "taken" : "own";
+    this.#previews = [...this.#previews.slice(-1), { hash, build, notice }];
+  }
+
+  /** Makes an earlier deploy live again. That also reverts what the owner has done by hand. */
+  async #rollBack(back: number): Promise<void> {
+    const deploy = this.#listed.at(-1 - back);
+    if (deploy === undefined) return;
+    const before = await this.#visit(this.#actors.laptop.server);
+    const request = { method: "POST", path: `_ring/publish?id=${deploy.id}` };
+    const { text } = this.#require(await hurry("a rollback ends", this.#actors.laptop.http(request)));
+    const after = await this.#visit(this.#actors.laptop.server);
+    if (after.get(byHand) !== deploy.build.get(byHand)) this.found.push(`a rollback does not restore ${byHand}`);
+    if (differences(before, deploy.build).length === 0) return;
+    const [, id = ""] = /"id": ?"(\w+)"/.exec(text) ?? [];
+    this.#addDeploy({ id, by: "laptop", build: deploy.build });
   }
 
   /** A preview may be refused: its folder may have been deployed since. */
@@ -229,22 +250,39 @@ class Team {
       ? await hurry("an undo ends", this.#actors.laptop.http({ method: "POST", path: `_ring/undo?id=${deploy.id}` }))
       : await this.#run(via === "key" ? "ci" : "laptop", "undo", deploy.id);
     const isAllowed = via !== "key" || deploy.by === "ci";
-    if (isAllowed && deploy === last) return void this.#deploys.pop();
+    if (isAllowed && deploy === last) return await this.#noteUndo();
     if (isOk) this.found.push(`the undo of ${deploy.id} is not refused`);
-    const advice = [last.id, `ring restore www/ --at ${deploy.id}`];
+    const advice = [last.id, "ring publish "];
     if (isAllowed && !advice.every((part) => text.includes(part))) this.found.push(`a refused undo says: ${text}`);
+  }
+
+  /** An undo also reverts a file of its deploy that was edited since. A later deletion stays. */
+  async #noteUndo(): Promise<void> {
+    const notice = this.#notice;
+    const { wrote } = this.#deploys.pop() ?? {};
+    const expected = notice !== undefined && wrote !== undefined ? wrote.over : notice;
+    const shown = (await this.#visit(this.#actors.laptop.server)).get(byHand);
+    if (shown !== expected) this.found.push(`after an undo, ${byHand} has ${shown} instead of ${expected}`);
   }
 
   async #changeByHand(verb: "put" | "delete"): Promise<void> {
     this.#isTouched = true;
     this.#save(byHand, `by hand ${++this.#count}`);
     const words = verb === "put" ? [this.#folder + byHand, "--to", "www/"] : [`www/${byHand}`];
-    await this.#run("laptop", verb, ...words);
+    const { isOk } = await this.#run("laptop", verb, ...words);
+    if (verb === "put" || !isOk) return;
+    for (const preview of this.#previews) if (preview.notice === "taken") preview.notice = "withdrawn";
   }
 
   #noteDeploy(result: Result, deploy: Omit<Deploy, "id">): void {
     const [, id = ""] = /"undo": ?"(\w+)"/.exec(this.#require(result).text) ?? [];
-    this.#deploys.push({ ...deploy, id });
+    this.#addDeploy({ ...deploy, id });
+  }
+
+  #addDeploy(deploy: Deploy): void {
+    const over = this.#notice;
+    this.#deploys.push({ ...deploy, ...(over !== deploy.build.get(byHand) && { wrote: { over } }) });
+    this.#listed.push(deploy);
   }
 
   /** Changes the sources, and writes the build into the local folder. */

@@ -40,6 +40,7 @@ import type { StepKind } from "./step.ts";
 import { openedFirewall } from "./opened_firewall.ts";
 import { stopInDownload } from "./stop_in_download.ts";
 import { changeDomains } from "./domains.ts";
+import { splitDeploys } from "./split_deploys.ts";
 import { splitEdits } from "./split_edits.ts";
 import { storedArchive } from "./stored_archive.ts";
 import { fullServerSite, siteFirst } from "./visits.ts";
@@ -125,6 +126,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     slowTransfers,
     fullServers,
     builtSites,
+    splitDeploys,
     changeDomains,
     stopInDownload,
     openedFirewall,
