@@ -48,7 +48,7 @@ interface SplitDeploys {
 }
 
 /** How long servers have from their meeting until the site has to be whole, in milliseconds. */
-const mergeMs = 15_000;
+const mergeMs = 8000;
 
 const login = "  Basic-Auth: ada:lovelace\n";
 
@@ -77,7 +77,7 @@ export const splitDeploys: StepKind<SplitDeploys> = {
       {
         actor.say("# the network between the servers fails");
         using _ = partition();
-        await passTime(mergeMs);
+        await passTime(6000);
         for (const event of events) await split.play(event);
         for (const server of late) await server.stop();
       }
@@ -248,7 +248,8 @@ class Split {
         const allowed = server === this.#ring.at(0) ? this.#allowedAt(path) : [site.get(path)];
         if (!allowed.includes(text)) {
           this.found.push(`${server.name} has ${JSON.stringify(text)} in ${path}, not ${JSON.stringify(allowed)}`);
-        } else if (text !== undefined) site.set(path, text);
+        }
+        if (text !== undefined) site.set(path, text);
       }
     }
     if (this.found.length > 0) return;
@@ -351,9 +352,7 @@ function folderOf(path: string): string {
 
 function hasPassword(site: Files, path: string): boolean {
   const folder = folderOf(path);
-  const rules = [
-    site.get(`${folder}_headers`)?.startsWith(`/*\n${login}`),
-    site.get("_headers")?.includes(`/${folder}*\n${login}`),
-  ];
-  return rules.includes(true);
+  if (folder === "") return false;
+  const [own = "", top = ""] = [site.get(`${folder}_headers`), site.get("_headers")];
+  return own.includes(login) || top.includes(`/${folder}*\n${login}`);
 }
