@@ -5,6 +5,7 @@ import { folderAbove, isHeadersFile, isInternalFile } from "../../protocol/recor
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
+import type { Stamp } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { Files } from "../backend.ts";
 import { currentRequester } from "../client_changes.ts";
@@ -23,7 +24,7 @@ interface Accepted {
 }
 
 /**
- * Sets the fact `guarded` in the `lines`, and returns the rules that they change. `asked` are the same lines as the
+ * Sets the facts `guarded` and `writtenAt` in the `lines`, and returns the rules that they change. `asked` are the same lines as the
  * client has sent them.
  *
  * @throws {UnlistedError}
@@ -43,9 +44,9 @@ export async function notePasswords(
   for (const [index, line] of lines.entries()) {
     if (turns.isOver) await turns.share();
     if (line.sha256 === undefined || !isPublished(privacy, line.name) || !hasRecords(line)) continue;
-    const guarded = await findGuarded(asked[index] ?? line, write);
-    if (guarded === -1 || !mayLock()) continue;
-    const more = withFacts(line.more, { guarded });
+    const { guarded, writtenAt } = await findFacts(asked[index] ?? line, write);
+    if ((guarded === -1 && writtenAt === undefined) || !mayLock()) continue;
+    const more = withFacts(line.more, { guarded: guarded === -1 ? undefined : guarded, writtenAt });
     if (!isTooLong({ more })) lines[index] = { ...line, more };
   }
   const rules: PasswordRule[] = [];
@@ -53,20 +54,27 @@ export async function notePasswords(
   return rules.filter(({ state }) => state !== "set" || mayLock());
 }
 
-/** The fact `guarded` of a line; -1 for none. A merge has asked nobody for consent, so it keeps what a file had. */
-async function findGuarded(line: ListedFile, { backend, before, after, newest }: Accepted): Promise<number> {
+/** The facts of a line; `guarded` is -1 for none. A merge has asked nobody for consent, so it keeps what a file had. */
+async function findFacts(
+  line: ListedFile,
+  { backend, before, after, newest }: Accepted,
+): Promise<{ readonly guarded: number; readonly writtenAt?: Stamp }> {
   const { name } = line;
-  if (!isContent(name)) return -1;
+  if (!isContent(name)) return { guarded: -1 };
   const depth = depthOf(await after.passwordOf(name));
   if (!currentRequester()?.isMerge) {
     // An undo skips a file whose content has stayed the same.
     const here = depth === -1 ? undefined : newest(name);
     const wasPublic = here?.sha256 === line.sha256 && depthOf(await before.passwordOf(name)) === -1;
-    return wasPublic ? -1 : depth;
+    return { guarded: wasPublic ? -1 : depth };
   }
   const version = backend.past.versions(name).find(({ stamp }) => stamp === factOf(line, "restores")?.stamp);
-  const isClosed = version !== undefined && after.isLockedAt(version, depth);
-  return Math.max(depth, depthOf(await before.passwordOf(name)), isClosed ? name.length : -1);
+  const guarded = Math.max(
+    depth,
+    depthOf(await before.passwordOf(name)),
+    (version && factOf(version, "guarded")) ?? -1,
+  );
+  return { guarded, ...version && { writtenAt: factOf(version, "writtenAt") ?? version.stamp } };
 }
 
 /** The length of the place that a password protects; -1 without a login that works. */

@@ -10,6 +10,9 @@
  *    were written up to its stamp.
  * 3. The note `set` stands for the fact in the files that were public before. It counts if the rule is gone all the same.
  * 4. The note `opened` ends both: the rule has ended as the manual allows.
+ * 5. The note `dropped` ends a `set`, except for the files that a merge has brought back.
+ *
+ * A file that a merge brings back keeps its age (`writtenAt`), as the notes of a third side may arrive only later.
  */
 import { hash } from "node:crypto";
 import { internalNames } from "../../protocol/internal_files/names.ts";
@@ -35,9 +38,9 @@ export function decodeNotes(records: readonly NoteRecord[]): readonly PasswordNo
     }));
 }
 
-/** The line that stores the note of a rule. */
+/** The line that stores the note of a rule. Each state has its own file, so that no side replaces that of another. */
 export function lineOfNote(rule: PasswordRule): ListedFile {
-  const name = internalNames.passwordNotes + hash("sha256", `${rule.folder}\n${rule.path}`).slice(0, 32);
+  const name = internalNames.passwordNotes + hash("sha256", `${rule.folder}\n${rule.path}\n${rule.state}`).slice(0, 32);
   return { name, sha256: emptySha256, size: 0, contentType: "", more: withFacts(undefined, { rule }) };
 }
 
@@ -56,13 +59,19 @@ export function isLocked(
   },
 ): boolean {
   const guarded = factOf(file, "guarded") ?? -1;
-  const later = notes.filter(({ stamp }) => stamp >= file.stamp);
+  const writtenAt = factOf(file, "writtenAt");
+  const later = notes.filter(({ stamp }) => stamp >= (writtenAt ?? file.stamp));
   const isOpened = (since: Stamp, within: number) =>
     later.some((note) => note.state === "opened" && note.stamp >= since && depthIn(note, file.name) >= within);
-  if (guarded > depth && !isOpened(file.stamp, guarded)) return true;
+  const isDropped = ({ folder, path, stamp }: PasswordNote) =>
+    writtenAt === undefined &&
+    later.some((note) =>
+      note.state === "dropped" && note.stamp > stamp && note.folder === folder && note.path === path
+    );
+  if (guarded > depth && !isOpened("", guarded)) return true;
   return later.some((note) => {
     const own = note.state === "set" ? depthIn(note, file.name) : -1;
-    return own > depth && !isInForce(note) && !isOpened(note.stamp, own);
+    return own > depth && !isInForce(note) && !isDropped(note) && !isOpened(note.stamp, own);
   });
 }
 

@@ -96,6 +96,7 @@ export function factsWithoutOrigin(record: Pick<FileRecord, "more">): string | u
     staysPrivate: undefined,
     was: undefined,
     guarded: undefined,
+    writtenAt: undefined,
     restores: undefined,
     moved: undefined,
     adopted: undefined,

@@ -20,7 +20,8 @@ export class LockedFiles {
     this.#backend = backend;
     backend.server.activity.storeListeners.add((record) => {
       const isNamed = this.#last?.files.some(({ name }) => name === record.name);
-      if (isNamed || isHeadersFile(record.name) || factOf(record, "guarded") !== undefined) this.version++;
+      const mayBeLocked = (factOf(record, "guarded") ?? factOf(record, "writtenAt")) !== undefined;
+      if (isNamed || isHeadersFile(record.name) || mayBeLocked) this.version++;
     });
   }
 
