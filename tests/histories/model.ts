@@ -161,6 +161,8 @@ export interface Preview {
   readonly deleted: readonly Write[];
   /** The files that it has unchanged. */
   readonly same: readonly Version[];
+  /** The files of its folder that it leaves alone, as they were. It goes on showing those of the site. */
+  readonly base: Files;
 }
 
 /** A resumable upload that lacks its last byte. */

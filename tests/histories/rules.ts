@@ -412,8 +412,7 @@ function allowedIn({ person, name, version, preview }: Sent, model: Model): Cont
   if (version !== undefined && isWriterOf(person, name)) {
     return versions.filter((old) => !isBeforeGrant(person, old)).map(({ content }) => content);
   }
-  // A preview also has a line for each unchanged file that its deploy takes over.
-  const shown = [...model.files.values(), ...preview?.lines.values() ?? [], ...preview?.same ?? []];
+  const shown = [...model.files.values(), ...preview?.lines.values() ?? [], ...preview?.base.values() ?? []];
   return [
     // A server answers many addresses with a page: the start page of a folder, or the one for missing files.
     ...shown.filter((file) => file.name === name || file.name.endsWith(".html")),

@@ -110,7 +110,12 @@ export const preview: StepKind<Deploy> = {
         const writes: readonly Write[] = deploy.writes;
         const deleted = writes.filter(({ content }) => !content);
         const same = deploy.deployed.same.flatMap((name) => model.files.get(name) ?? []);
-        model.previews.set(step.id, { hash, to: step.to, lines: model.linesOf(writes), deleted, same });
+        const base = new Map(
+          model.files.entries().filter(([name]) =>
+            isWithin(name, step.to) && !writes.some((write) => write.name === name)
+          ),
+        );
+        model.previews.set(step.id, { hash, to: step.to, lines: model.linesOf(writes), deleted, same, base });
         return result;
       },
     };

@@ -60,9 +60,12 @@ export const undo: StepKind<Undo> = {
     const isLast = isLastChange && !isMarkedLater && !isStopped && past.by === "owner" &&
       !["undo", "mirror", "privateMirror"].includes(past.do);
     const changed = namesIn(before, after).filter((name) => before.get(name) !== after.get(name));
+    const mayBeDeploy = past.intent.deployed !== undefined || past.do === "undo";
     const writes = changed.filter(isInRing).flatMap((name): Write | Write[] => {
-      // A file that has another content by now stays. With the same content in a newer record, both are right.
-      if (files.get(name)?.content !== after.get(name)?.content) return [];
+      // A file that has another content by now stays, unless a deploy is undone. With the same content in a newer record,
+      // both are right.
+      const isEdited = files.get(name)?.content !== after.get(name)?.content;
+      if (isEdited && !(mayBeDeploy && files.has(name) && after.has(name))) return [];
       const isUntouched = [...model.steps].every(([id, later]) =>
         id <= step || later.before.get(name) === later.after.get(name)
       );

@@ -84,7 +84,7 @@ export const splitDeploys: StepKind<SplitDeploys> = {
       actor.say(`# the network returns, and then these servers start: ${late.map(({ name }) => name).join(", ")}`);
       await split.watchMeeting();
       for (const server of late) await split.watchMeeting(server.start());
-      await split.checkEnd();
+      await split.checkEnd(late.at(-1));
       actor.server.crashes.push(...servers.flatMap(({ crashes }) => crashes));
       return { isOk: true, text: "", lostPasswords: [...split.leaks], unbuilt: split.found };
     },
@@ -124,6 +124,8 @@ interface Page {
   readonly isShared: boolean;
   /** Whether somebody has opened it with `! Basic-Auth`. */
   isOpened: boolean;
+  /** Whether another side has opened its folder after it was written. */
+  mayBeOpen?: boolean;
 }
 
 interface Write {
@@ -200,11 +202,16 @@ class Split {
         if (rule !== undefined) return;
         area.rule = verb === "protectAtTop" ? "top" : "own";
         this.#protected.add(folder);
-        for (const path of paths) this.#pageOf(path, pages.get(path) ?? "").isOpened = false;
+        for (const path of paths) {
+          Object.assign(this.#pageOf(path, pages.get(path) ?? ""), { isOpened: false, mayBeOpen: false });
+        }
         return await (verb === "putPassword" ? this.#put(side, `${folder}_headers`) : this.#deploy(side));
       case "open":
         if (rule === undefined) return;
         for (const path of paths) this.#pageOf(path, pages.get(path) ?? "").isOpened = true;
+        for (const [path, known] of this.#pages) {
+          if (path.startsWith(folder)) { for (const page of known.values()) page.mayBeOpen = true; }
+        }
         await this.#deploy(side, area);
         area.rule = undefined;
         return await this.#deploy(side);
@@ -238,14 +245,14 @@ class Split {
     for (const server of met) await this.#ask(server);
   }
 
-  /** Checks the files of each server, and then that later files are open. */
-  async checkEnd(): Promise<void> {
+  /** Checks the files of each server, and then that later files are open. `late` has met the others last. */
+  async checkEnd(late: Server | undefined): Promise<void> {
     const paths = new Set([...this.#newest.keys(), ...this.#writes.map(({ path }) => path)]);
     const site = new Map<string, string>();
     for (const server of this.#ring.servers) {
       for (const path of paths) {
         const text = await hurry("a download ends", server.download(server.owner, `www/${path}`)) || undefined;
-        const allowed = server === this.#ring.at(0) ? this.#allowedAt(path) : [site.get(path)];
+        const allowed = server === this.#ring.at(0) ? this.#allowedAt(path, late) : [site.get(path)];
         if (!allowed.includes(text)) {
           this.found.push(`${server.name} has ${JSON.stringify(text)} in ${path}, not ${JSON.stringify(allowed)}`);
         }
@@ -266,11 +273,16 @@ class Split {
     }
   }
 
-  /** The contents that a path may have in the end. A put may lose only against a later write of its path. */
-  #allowedAt(path: string): readonly (string | undefined)[] {
+  /**
+   * The contents that a path may have in the end. A put may lose only against a later write of its path. The merge of the
+   * two other sides is such a write, if one of them has deployed that path.
+   */
+  #allowedAt(path: string, late: Server | undefined): readonly (string | undefined)[] {
     const writes = this.#writes.filter((write) => write.path === path);
     const last = writes.at(-1);
-    if (last?.kind === "put") return [last.text];
+    const isMergedOver = writes.some(({ side, kind }) => kind === "deploy" && side !== last?.side) &&
+      last?.side.actor.server === late;
+    if (last?.kind === "put" && !isMergedOver) return [last.text];
     return [this.#newest.get(path), ...writes.filter(({ kind }) => kind !== "deploy").map(({ text }) => text)];
   }
 
@@ -334,7 +346,9 @@ class Split {
       if (pages.values().every(({ closedAt }) => closedAt.size === 0)) return;
       const { status, text } = await visit(server, path);
       const page = pages.get(text);
-      if (page?.closedAt.has(server) && !page.isOpened) this.leaks.add(`${server.name} sends ${path}: ${text}`);
+      if (page?.closedAt.has(server) && !page.isOpened && !page.mayBeOpen) {
+        this.leaks.add(`${server.name} sends ${path}: ${text}`);
+      }
       // A server that asks for a password knows it.
       if (status === 401) { for (const { closedAt } of pages.values()) if (closedAt.size > 0) closedAt.add(server); }
     }));

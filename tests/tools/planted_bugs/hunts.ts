@@ -69,7 +69,8 @@ function* searchFor(bug: PlantedBug, seeds: number): Generator<Job> {
   for (const { script } of readShortest().reverse()) {
     if (hasMirrors ? script.setup.mirrors : hasTroubles && script.setup.hasTroubles) yield { type: "replay", script };
   }
-  const hasDeploys = dueBugs.includes(bug) || ["revocations", "built"].includes(bug.rule);
+  const hasDeploys = dueBugs.includes(bug) || ["revocations", "built"].includes(bug.rule) ||
+    bug.file.endsWith("password_notes.ts");
   for (let seed = 1; seed <= seeds; seed++) {
     yield {
       type: "seed",
