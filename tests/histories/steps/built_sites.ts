@@ -198,10 +198,11 @@ class Team {
     if (deploy === undefined) return;
     const before = await this.#visit(this.#actors.laptop.server);
     const request = { method: "POST", path: `_ring/publish?id=${deploy.id}` };
-    const { text } = this.#require(await hurry("a rollback ends", this.#actors.laptop.http(request)));
+    this.#require(await hurry("a rollback ends", this.#actors.laptop.http(request)));
     const after = await this.#visit(this.#actors.laptop.server);
     if (after.get(byHand) !== deploy.build.get(byHand)) this.found.push(`a rollback does not restore ${byHand}`);
     if (differences(before, deploy.build).length === 0) return;
+    const { text } = await this.#actors.laptop.http({ method: "GET", path: "_ring/deploys.json" });
     const [, id = ""] = /"id": ?"(\w+)"/.exec(text) ?? [];
     this.#addDeploy({ id, by: "laptop", build: deploy.build });
   }
@@ -250,7 +251,10 @@ class Team {
       ? await hurry("an undo ends", this.#actors.laptop.http({ method: "POST", path: `_ring/undo?id=${deploy.id}` }))
       : await this.#run(via === "key" ? "ci" : "laptop", "undo", deploy.id);
     const isAllowed = via !== "key" || deploy.by === "ci";
-    if (isAllowed && deploy === last) return await this.#noteUndo();
+    if (isAllowed && deploy === last) {
+      this.#require({ isOk, text });
+      return await this.#noteUndo();
+    }
     if (isOk) this.found.push(`the undo of ${deploy.id} is not refused`);
     const advice = [last.id, "ring publish "];
     if (isAllowed && !advice.every((part) => text.includes(part))) this.found.push(`a refused undo says: ${text}`);
