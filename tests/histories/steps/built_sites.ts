@@ -180,7 +180,11 @@ class Team {
       }
       const shown = await this.#visit(server, cookiesIn(entered));
       const mixed = differences(shown, build).filter((path) => path !== byHand);
-      if (shown.get(byHand) !== (notice === "withdrawn" ? undefined : build.get(byHand))) mixed.push(byHand);
+      // A withdrawn file is back while the site has the same content again.
+      const isHidden = notice === "withdrawn" && live.get(byHand) !== build.get(byHand);
+      if (shown.get(byHand) !== (isHidden ? undefined : build.get(byHand))) {
+        this.found.push(`a preview at ${server.name} has ${shown.get(byHand)} in its ${notice} file`);
+      }
       if (mixed.length > 0) this.found.push(`a preview shows a site that nobody has built: ${mixed.join(", ")}`);
     }
   }
