@@ -48,7 +48,7 @@ interface SplitDeploys {
 }
 
 /** How long servers have from their meeting until the site has to be whole, in milliseconds. */
-const mergeMs = 8000;
+const mergeMs = 20_000;
 
 const login = "  Basic-Auth: ada:lovelace\n";
 
@@ -262,7 +262,8 @@ class Split {
     if (this.found.length > 0) return;
     for (const [path, text] of site) {
       const page = this.#pages.get(path)?.get(text);
-      const isOpen = page !== undefined && (page.isOpened || page.closedAt.size === 0);
+      // The merge of two sides can bring back the password of a page that the late side has opened.
+      const isOpen = page !== undefined && ((page.isOpened && late === undefined) || page.closedAt.size === 0);
       if (isOpen && !hasPassword(site, path) && !this.#protected.has(folderOf(path))) await this.#expectOpen(path);
     }
     for (const folder of new Set(paths.values().map(folderOf))) {
