@@ -77,11 +77,10 @@ export class ServerNames implements Job {
   withName(member: ListedMember): ListedMember {
     const { self, name: own } = this.#options;
     const tooOld = optional("version", this.#options.versionIfTooOld(member.id));
-    if (own === undefined) return { ...member, ...tooOld };
     const { name, version } = member.id === self
       ? { name: own, version: metadata.version }
       : this.#known.get(member.id) ?? {};
-    return { ...member, ...optional("name", name), ...optional("version", version), ...tooOld };
+    return { ...member, ...optional("name", own && name), ...optional("version", version), ...tooOld };
   }
 
   /** Adds the address of its web UI to another member, if that has an origin of its own. */
