@@ -43,6 +43,11 @@ const all: Required<Facts> = {
   following: 5,
   forPreview: true,
   stagedAgainBy: ["0000000001"],
+  deploy: { folder: "www/", parents: ["0".repeat(48)], label: "v1" },
+  preview: { alias: "pr-12-a", list: "a".repeat(64) },
+  guarded: 8,
+  rule: { folder: "www/", path: "/members/*", state: "set" },
+  writtenAt: "0".repeat(48),
   joins: "upload",
   copies: { sha256: "a".repeat(64), start: 5 },
 };

@@ -10,6 +10,7 @@ import { handleFor } from "../../../files/client_changes.ts";
 import { lineOfStep } from "../../../protocol/change_list.ts";
 import { commandId } from "../../../protocol/records/command_id.ts";
 import { findUpgradeNeed } from "../../../protocol/wire/last_release.ts";
+import { isLive } from "../../../ring/membership/member.ts";
 import { stampMillis, stampOwner } from "../../../ring/stamp.ts";
 import { logger } from "../../../runtime/log.ts";
 import type { MixedSite } from "../../../status/site_problems.ts";
@@ -19,8 +20,11 @@ import { type DeployRecord, headsOf, liveOf } from "./deploy_records.ts";
 import { planRollback } from "./rollback_plan.ts";
 import type { SiteChanges } from "./site_changes.ts";
 
-/** The winner's server has all its versions, so the others leave the merge to it for so many milliseconds. */
-const precedenceMs = 5000;
+/**
+ * Only the winner's server is sure to have the versions that a loser has replaced. While it is live, and has disk space,
+ * the others leave the merge to it for so many milliseconds.
+ */
+const precedenceMs = 60_000;
 
 const log = logger("server");
 
@@ -66,8 +70,9 @@ export class DeployMerges implements Job {
   #findDue(): readonly DeployRecord[][] {
     const forks = this.#findForks().filter((deploys) => !this.#refusals.has(keyOf(deploys)));
     if (forks.length === 0 || performance.now() - (this.#forks?.at ?? 0) >= precedenceMs) return forks;
-    const self = this.#driver.read(({ id }) => id);
-    return forks.filter((deploys) => stampOwner(headsOf(deploys)[0]?.stamp ?? "") === self);
+    const { others, full } = this.#driver.members;
+    const able = others.filter((member) => isLive(member) && !full.has(member.id));
+    return forks.filter((deploys) => !able.some(({ id }) => id === stampOwner(headsOf(deploys)[0]?.stamp ?? "")));
   }
 
   #findForks(): readonly DeployRecord[][] {
