@@ -47,6 +47,7 @@ const s3Reads = [...operations.keys()].flatMap((operation): Read[] => {
 
 const pagePaths = [...["", "health", "ready", "serving", "status.json", "locks.json", "metrics", "log.json"], ...[
   "previews.json",
+  "deploys.json",
   "shares.json",
   "mirrors.json",
   "computers.json",
@@ -63,7 +64,7 @@ const reads = {
   get: command((name) => ["get", name]),
   client: command((name) => ["client", "--get", name]),
   versions: command((name) => ["versions", name]),
-  log: command(() => ["log"]),
+  log: all(...["log", "deploys"].map((word) => command(() => [word]))),
   status: command(() => ["status"]),
   verify: (actor) => hurry("the check ends", actor.ring("verify")),
   settings: all(...[["private"], ["key", "list"], ["mount"]].map((words) => command(() => words))),

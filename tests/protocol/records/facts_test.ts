@@ -43,11 +43,11 @@ const all: Required<Facts> = {
   following: 5,
   forPreview: true,
   stagedAgainBy: ["0000000001"],
-  deploy: { folder: "www/", parents: ["0".repeat(48)], label: "v1" },
+  deploy: { folder: "www/", parents: ["01a2b1f70225-0002-4367c8d9c529ea25fdea58b16815ba61"], label: "v1" },
   preview: { alias: "pr-12-a", list: "a".repeat(64) },
   guarded: 8,
   rule: { folder: "www/", path: "/members/*", state: "set" },
-  writtenAt: "0".repeat(48),
+  writtenAt: "01a2b1f70225-0002-4367c8d9c529ea25fdea58b16815ba61",
   joins: "upload",
   copies: { sha256: "a".repeat(64), start: 5 },
 };
