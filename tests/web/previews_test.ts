@@ -2,7 +2,7 @@
  * Previews at public host names, and with a port for `/_ring/`. `tests/server/backend/changes/preview_test.ts` has real
  * ones.
  */
-import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { contentTypeOf } from "../../lib/protocol/records/content_type.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { purgedFolder } from "../../lib/ring/file_record.ts";

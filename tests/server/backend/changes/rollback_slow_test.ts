@@ -28,7 +28,7 @@ async function put(owner: Owner, name: string, text: string): Promise<void> {
   await owner.run(`put ~/text --as www/${name}`);
 }
 
-/** What a stranger gets for each path: a text, or a status. */
+/** The answer to a stranger for each path: a text, or a status. */
 async function visit(owner: Owner, paths: string, server = 0): Promise<readonly (string | number)[]> {
   const port = Number(new URL(owner.ring.server(server).web ?? "").port);
   const answers = await Promise.all(paths.split(" ").map((path) => ask(port, `/${path}`)));
