@@ -7,6 +7,7 @@ export { findBundles } from "./files/bundles.ts";
 export { deleteFiles } from "./files/deletion.ts";
 export { refusalOf, startDownload } from "./files/download.ts";
 export { confirmLostPasswords, describeReaders, prepareUpload } from "./files/destination.ts";
+export { FilePanel } from "./files/file_panel.ts";
 export { showFolderPicker } from "./files/folder_picker.ts";
 export { Gallery } from "./photos/gallery.ts";
 export { takeInbox } from "./uploads/inbox_dialog.ts";

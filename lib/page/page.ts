@@ -16,7 +16,7 @@ import type { NamedFile } from "./uploads/dropped.ts";
 import { find, setAttributes, setText } from "./shared/element.ts";
 import { factsOf } from "./servers/facts.ts";
 import { FileList } from "./files/file_list.ts";
-import { FilePanel } from "./files/file_panel.ts";
+import type { FilePanel } from "./files/file_panel.ts";
 import { Hops } from "./servers/hops.ts";
 import { hasInbox, openInbox } from "./uploads/inbox.ts";
 import { loadOnDemand, loadOwnerParts } from "./load_on_demand.ts";
@@ -105,7 +105,7 @@ const ring = new Ring({
     files.apply(change.record);
     history?.refresh();
     const { part, rest } = readRoute();
-    if (part === "files" && rest === change.record.name) filePanel.show(rest, files.entryOf(rest));
+    if (part === "files" && rest === change.record.name) showFile(rest);
   },
   onLock: () => files.locks.load(),
   onShare: handleShare,
@@ -125,12 +125,8 @@ let uploads: Uploads | undefined;
 let history: HistoryParts | undefined;
 let serverParts: ServerParts | undefined;
 const panel = new Panel();
-const filePanel = new FilePanel(panel, { ring, files }, {
-  onRename: rename,
-  onShare: ({ name, isPrivate = false }) => share({ name, isPrivate }),
-  onDelete: remove,
-  onBringBack: bringBack,
-});
+/** Absent until a file is opened. */
+let filePanel: FilePanel | undefined;
 const loginMenu = new LoginMenu(() => {
   ring.handleLogin();
   ring.loadStatus();
@@ -254,7 +250,7 @@ async function share(
 ): Promise<void> {
   const { openSharing } = await loadOwnerParts();
   // The status has the public folders, which decide about the addresses of files.
-  const onAccess = () => ring.loadStatus().then(() => Promise.all([files.load(), filePanel.showReaders()]));
+  const onAccess = () => ring.loadStatus().then(() => Promise.all([files.load(), filePanel?.showReaders()]));
   await openSharing(name, {
     isPrivate,
     site: ring.status?.site,
@@ -338,12 +334,25 @@ function showRoute(): Promise<void> | undefined {
   document.body.classList.toggle("servers-here", part === "servers");
   if (part === "files") {
     files.show(rest, photo);
-    if (rest !== "" && !rest.endsWith("/")) return filePanel.show(rest, files.entryOf(rest));
+    if (rest !== "" && !rest.endsWith("/")) return showFile(rest);
   }
   history?.show();
   if (rest === "" || part !== "servers") panel.close();
   showRing();
   serverParts?.followRoute();
+}
+
+/** Shows the panel of a file. */
+async function showFile(name: string): Promise<void> {
+  const parts = await loadOnDemand().catch(() => undefined);
+  if (parts === undefined) return toast.show("Not opened: the server did not answer.");
+  filePanel ??= new parts.FilePanel(panel, { ring, files }, {
+    onRename: rename,
+    onShare: ({ name, isPrivate = false }) => share({ name, isPrivate }),
+    onDelete: remove,
+    onBringBack: bringBack,
+  });
+  await filePanel.show(name, files.entryOf(name));
 }
 
 /** Shows the servers as they are now. */
