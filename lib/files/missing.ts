@@ -11,6 +11,7 @@ import { foldersAbove, isInternalFile, quoteText } from "../protocol/records/nam
 import { forEachInTurns } from "../runtime/turn.ts";
 import { compareName } from "../storage/store_rules.ts";
 import type { FileChange, Files, Refusal } from "./backend.ts";
+import type { ClientFile } from "./client_file.ts";
 import { nameForms } from "./file_request.ts";
 import { lastCharacter } from "./folder.ts";
 import { ResourceError } from "./problem.ts";
@@ -63,6 +64,12 @@ export function isDue({ server }: Pick<Files, "server">, name: string): boolean 
 /** Whether a name is due, and no live server has stored its record. An upload of the same bytes is then no repetition. */
 export function isUnstored({ server }: Pick<Files, "server">, name: string): boolean {
   return ["missing", "unstored"].includes(server.stateOf(name));
+}
+
+/** Whether a listed file cannot be read now, private or public: only a server that is off has its content. */
+export function isUnavailable(backend: Files, { name, size, sha256 }: ClientFile): boolean {
+  const state = backend.server.stateOf(name);
+  return state === "missing" || (state === "unstored" && size > 0 && sha256 !== undefined && !hasBody(backend, sha256));
 }
 
 /** Whether a name is no file of this server, and the server may lack a file of that name, or in that folder. */
