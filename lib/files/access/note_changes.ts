@@ -5,7 +5,6 @@ import { folderAbove, isHeadersFile, isInternalFile } from "../../protocol/recor
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
-import type { Stamp } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { Files } from "../backend.ts";
 import { currentRequester } from "../client_changes.ts";
@@ -24,8 +23,8 @@ interface Accepted {
 }
 
 /**
- * Sets the facts `guarded` and `writtenAt` in the `lines`, and returns the rules that they change. `asked` are the same lines as the
- * client has sent them.
+ * Sets the fact `guarded` in the `lines`, and returns the rules that they change. `asked` are the same lines as they
+ * were sent. Only those of a merge keep the fact `writtenAt`.
  *
  * @throws {UnlistedError}
  */
@@ -40,13 +39,16 @@ export async function notePasswords(
   // A server of 1.4.0 would open files without a note.
   let isUpgraded: boolean | undefined;
   const mayLock = () => isUpgraded ??= findUpgradeNeed(backend.status().members) === undefined;
-  const turns = new Turns();
+  const [turns, isMerge] = [new Turns(), currentRequester()?.isMerge];
   for (const [index, line] of lines.entries()) {
     if (turns.isOver) await turns.share();
-    if (line.sha256 === undefined || !isPublished(privacy, line.name) || !hasRecords(line)) continue;
-    const { guarded, writtenAt } = await findFacts(asked[index] ?? line, write);
-    if ((guarded === -1 && writtenAt === undefined) || !mayLock()) continue;
-    const more = withFacts(line.more, { guarded: guarded === -1 ? undefined : guarded, writtenAt });
+    const sent = asked[index] ?? line;
+    const mayHavePassword = line.sha256 !== undefined && isPublished(privacy, line.name) && hasRecords(line);
+    const depth = mayHavePassword ? await findGuarded(sent, write) : -1;
+    const guarded = depth !== -1 && mayLock() ? depth : undefined;
+    const writtenAt = isMerge ? factOf(sent, "writtenAt") : undefined;
+    if ((guarded ?? writtenAt) === undefined) continue;
+    const more = withFacts(line.more, { guarded, writtenAt });
     if (!isTooLong({ more })) lines[index] = { ...line, more };
   }
   const rules: PasswordRule[] = [];
@@ -54,27 +56,19 @@ export async function notePasswords(
   return rules.filter(({ state }) => state !== "set" || mayLock());
 }
 
-/** The facts of a line; `guarded` is -1 for none. A merge has asked nobody for consent, so it keeps what a file had. */
-async function findFacts(
-  line: ListedFile,
-  { backend, before, after, newest }: Accepted,
-): Promise<{ readonly guarded: number; readonly writtenAt?: Stamp }> {
+/** The fact `guarded` of a line; -1 for none. A merge has asked nobody for consent, so it keeps what a file had. */
+async function findGuarded(line: ListedFile, { backend, before, after, newest }: Accepted): Promise<number> {
   const { name } = line;
-  if (!isContent(name)) return { guarded: -1 };
+  if (!isContent(name)) return -1;
   const depth = depthOf(await after.passwordOf(name));
   if (!currentRequester()?.isMerge) {
     // An undo skips a file whose content has stayed the same.
     const here = depth === -1 ? undefined : newest(name);
     const wasPublic = here?.sha256 === line.sha256 && depthOf(await before.passwordOf(name)) === -1;
-    return { guarded: wasPublic ? -1 : depth };
+    return wasPublic ? -1 : depth;
   }
   const version = backend.past.versions(name).find(({ stamp }) => stamp === factOf(line, "restores")?.stamp);
-  const guarded = Math.max(
-    depth,
-    depthOf(await before.passwordOf(name)),
-    (version && factOf(version, "guarded")) ?? -1,
-  );
-  return { guarded, ...version && { writtenAt: factOf(version, "writtenAt") ?? version.stamp } };
+  return Math.max(depth, depthOf(await before.passwordOf(name)), (version && factOf(version, "guarded")) ?? -1);
 }
 
 /** The length of the place that a password protects; -1 without a login that works. */

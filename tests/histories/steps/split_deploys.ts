@@ -252,7 +252,7 @@ class Split {
     for (const server of this.#ring.servers) {
       for (const path of paths) {
         const text = await hurry("a download ends", server.download(server.owner, `www/${path}`)) || undefined;
-        const allowed = server === this.#ring.at(0) ? this.#allowedAt(path, late) : [site.get(path)];
+        const allowed = server === this.#ring.at(0) ? this.#allowedAt(path) : [site.get(path)];
         if (!allowed.includes(text)) {
           this.found.push(`${server.name} has ${JSON.stringify(text)} in ${path}, not ${JSON.stringify(allowed)}`);
         }
@@ -274,16 +274,11 @@ class Split {
     }
   }
 
-  /**
-   * The contents that a path may have in the end. A put may lose only against a later write of its path. The merge of the
-   * two other sides is such a write, if one of them has deployed that path.
-   */
-  #allowedAt(path: string, late: Server | undefined): readonly (string | undefined)[] {
+  /** The contents that a path may have in the end. A put may lose only against a later write of its path. */
+  #allowedAt(path: string): readonly (string | undefined)[] {
     const writes = this.#writes.filter((write) => write.path === path);
     const last = writes.at(-1);
-    const isMergedOver = writes.some(({ side, kind }) => kind === "deploy" && side !== last?.side) &&
-      last?.side.actor.server === late;
-    if (last?.kind === "put" && !isMergedOver) return [last.text];
+    if (last?.kind === "put") return [last.text];
     return [this.#newest.get(path), ...writes.filter(({ kind }) => kind !== "deploy").map(({ text }) => text)];
   }
 

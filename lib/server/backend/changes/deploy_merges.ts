@@ -4,6 +4,9 @@
  * Records merge file by file, which mixes the deploys of the sides. So a server takes back the files that still have the
  * stamp of a losing deploy. A put has another stamp, and stays. The merge is a deploy with all heads as its parents, and
  * its writes are conditional: it cannot loop, and of two servers only one succeeds.
+ *
+ * A merge may replace a put of a third side, which arrives later. So each server checks each merge once against its own
+ * versions, and brings such a put back.
  */
 import type { Files } from "../../../files/backend.ts";
 import { handleFor } from "../../../files/client_changes.ts";
@@ -26,6 +29,13 @@ import type { SiteChanges } from "./site_changes.ts";
  */
 const precedenceMs = 60_000;
 
+/** The deploys of one folder, the newest first. `key` stands for its `heads`. */
+interface Folder {
+  readonly deploys: readonly DeployRecord[];
+  readonly heads: readonly DeployRecord[];
+  readonly key: string;
+}
+
 const log = logger("server");
 
 /** Merges the deploys of partitions, at one server. */
@@ -34,12 +44,10 @@ export class DeployMerges implements Job {
   readonly #backend: Files;
   readonly #driver: Driver;
   readonly #changes: SiteChanges;
-  /** The deploys of each folder with several heads, and when this server has found them. */
-  #forks:
-    | { readonly all: readonly DeployRecord[]; readonly at: number; readonly folders: DeployRecord[][] }
-    | undefined;
-  /** The heads whose merge is refused for good. */
-  readonly #refusals = new Set<string>();
+  /** The deploys of each folder that has several heads, or whose head is a merge; and since when there are any. */
+  #open: { readonly all: readonly DeployRecord[]; readonly at: number; readonly folders: Folder[] } | undefined;
+  /** The heads that need no further try: their merge is refused for good, or their check has found nothing. */
+  readonly #ended = new Set<string>();
 
   constructor(changes: SiteChanges, { backend, driver }: { readonly backend: Files; readonly driver: Driver }) {
     [this.#changes, this.#backend, this.#driver] = [changes, backend, driver];
@@ -47,8 +55,8 @@ export class DeployMerges implements Job {
 
   /** The sites that stay mixed, as their merge was refused. */
   get mixed(): readonly MixedSite[] {
-    return this.#findForks().flatMap((deploys) => {
-      const live = this.#refusals.has(keyOf(deploys)) && liveOf(deploys);
+    return this.#findOpen().flatMap(({ deploys, heads, key }) => {
+      const live = heads.length > 1 && this.#ended.has(key) && liveOf(deploys);
       return live ? { folder: live.folder, since: stampMillis(live.stamp) } : [];
     });
   }
@@ -58,41 +66,47 @@ export class DeployMerges implements Job {
   }
 
   async run(): Promise<void> {
-    for (const deploys of this.#findDue()) await this.#merge(deploys);
+    for (const folder of this.#findDue()) await this.#merge(folder);
   }
 
   /** Merges a folder before a client deploys it: that client may have compared it without the files of the loser. */
-  async settle(folder: string): Promise<void> {
-    const deploys = this.#findForks().find(([first]) => first?.folder === folder.normalize());
-    if (deploys && this.#backend.server.isCurrent && !this.#refusals.has(keyOf(deploys))) await this.#merge(deploys);
+  async settle(name: string): Promise<void> {
+    const folder = this.#findOpen().find(({ heads }) => heads[1]?.folder === name.normalize());
+    if (folder && this.#backend.server.isCurrent && !this.#ended.has(folder.key)) await this.#merge(folder);
   }
 
-  #findDue(): readonly DeployRecord[][] {
-    const forks = this.#findForks().filter((deploys) => !this.#refusals.has(keyOf(deploys)));
-    if (forks.length === 0 || performance.now() - (this.#forks?.at ?? 0) >= precedenceMs) return forks;
+  #findDue(): readonly Folder[] {
+    const folders = this.#findOpen().filter(({ key }) => !this.#ended.has(key));
+    if (folders.length === 0 || performance.now() - (this.#open?.at ?? 0) >= precedenceMs) return folders;
     const { others, full } = this.#driver.members;
-    const able = others.filter((member) => isLive(member) && !full.has(member.id));
-    return forks.filter((deploys) => !able.some(({ id }) => id === stampOwner(headsOf(deploys)[0]?.stamp ?? "")));
+    const able = new Set(others.filter((member) => isLive(member) && !full.has(member.id)).map(({ id }) => id));
+    return folders.filter(({ heads: [winner, loser] }) => !winner || !loser || !able.has(stampOwner(winner.stamp)));
   }
 
-  #findForks(): readonly DeployRecord[][] {
+  #findOpen(): readonly Folder[] {
     const all = this.#changes.records.here;
-    if (this.#forks?.all === all) return this.#forks.folders;
-    const folders = [...Map.groupBy(all, ({ folder }) => folder).values()].filter((own) => headsOf(own).length > 1);
-    const at = this.#forks?.folders.length ? this.#forks.at : performance.now();
-    this.#forks = { all, at, folders };
-    if (folders.length === 0) this.#refusals.clear();
+    if (this.#open?.all === all) return this.#open.folders;
+    const folders = [...Map.groupBy(all, ({ folder }) => folder).values()].flatMap((deploys) => {
+      const heads = headsOf(deploys);
+      return heads.length > 1 || heads[0]?.shows ? { deploys, heads, key: heads.map(({ stamp }) => stamp).join() } : [];
+    });
+    const isWaiting = this.#open?.folders.some(({ key }) =>
+      !this.#ended.has(key) && folders.some((one) => one.key === key)
+    );
+    this.#open = { all, at: this.#open && isWaiting ? this.#open.at : performance.now(), folders };
+    for (const key of this.#ended) if (!folders.some((folder) => folder.key === key)) this.#ended.delete(key);
     return folders;
   }
 
   /** The job tries again unless the merge is refused for good. */
-  async #merge(deploys: readonly DeployRecord[]): Promise<void> {
-    const [backend, since, heads] = [this.#backend, this.#changes.deploys.deployed, headsOf(deploys)];
+  async #merge({ deploys, heads, key }: Folder): Promise<void> {
+    const [backend, since] = [this.#backend, this.#changes.deploys.deployed];
     const [target, live] = [heads[0], liveOf(deploys)];
     if (target === undefined || live === undefined || await backend.past.findLack() !== undefined) return;
     // A deploy at a server of 1.4.0 has no record, and may need the files of the loser.
     const isMixedRing = findUpgradeNeed(backend.status().members) !== undefined;
     const steps = isMixedRing ? [] : await planRollback(backend, { target, deploys, isMerge: true });
+    if (heads.length === 1 && !("status" in steps) && steps.length === 0) return void this.#ended.add(key);
     const deploy = { folder: target.folder, since, shows: live.stamp, parents: heads.map(({ stamp }) => stamp) };
     const origin = { by: "ring", command: commandId(Date.now()), what: `publish ${live.id}`, isMerge: true } as const;
     const { status, error = "" } = "status" in steps
@@ -100,10 +114,6 @@ export class DeployMerges implements Job {
       : await handleFor(origin, () => this.#changes.deployPlanned(steps.map(lineOfStep), deploy));
     if (status < 400 || status >= 500 || status === 412) return;
     log.warn(`Cannot ${this.purpose}: ${error}`);
-    this.#refusals.add(keyOf(deploys));
+    this.#ended.add(key);
   }
-}
-
-function keyOf(deploys: readonly DeployRecord[]): string {
-  return headsOf(deploys).map(({ stamp }) => stamp).join();
 }

@@ -1,6 +1,7 @@
 /** Deploys have records: any of them can be made live again, and the newest one wins after a partition. */
 import { assert, assertEquals } from "@std/assert";
 import { commandId } from "../../../../lib/protocol/records/command_id.ts";
+import { withFacts } from "../../../../lib/protocol/records/facts.ts";
 import type { ClientAnswer, ClientRequest } from "../../../../lib/protocol/requests.ts";
 import { Secret } from "../../../../lib/protocol/wire/secret.ts";
 import { startServer } from "../../../../lib/server/server.ts";
@@ -9,6 +10,7 @@ import { eventually } from "../../../support/eventually.ts";
 import { needs } from "../../../support/permission.ts";
 import { ask } from "../../../web/exchange.ts";
 import { ip, Ring } from "../../ring.ts";
+import { large, putAtHome, testAtSmallServer, untilRented } from "../../small_server.ts";
 import { Wire } from "../../wire.ts";
 
 type Site = Readonly<Record<string, string>>;
@@ -122,14 +124,76 @@ testAsOwner("files that were opened as the manual allows stay open", async (owne
   assertEquals(await visit(owner, "m/a.txt m/b.txt"), ["a", "b"]);
 });
 
+/** Deploys one start page without a folder, which takes less time. Returns the ID. */
+async function deployPage(owner: Owner, text: string): Promise<string> {
+  const [context, body] = [owner.context(), new TextEncoder().encode(text)];
+  context.beginCommand("sync site/ --to www/");
+  const name = "www/index.html";
+  await context.ask(async (client) => {
+    const { sha256 = "" } = await client.put(name, { size: body.length, body, beside: true });
+    const more = withFacts(undefined, { putBy: "sync", deployDepth: 1 });
+    const line = { name, sha256, size: body.length, contentType: "text/html", more };
+    await client.change([line], { deploy: { folder: "www/", label: text } });
+  });
+  return (await list(owner))[0]?.slice(0, -1) ?? "";
+}
+
+testAsOwner(
+  "of more deploys than a file has versions, all are listed, and the last 50 can be made live",
+  async (owner) => {
+    const ids: string[] = [];
+    for (let count = 0; count < 130; count++) ids.push(await deployPage(owner, `${count}`));
+    const { deploys } = (await owner.run("deploys")).json ?? {};
+    assertEquals(Array.isArray(deploys) && deploys.map(({ id }) => id), ids.toReversed());
+    for (const id of ids.slice(-50)) {
+      assertEquals((await request(owner, { type: "ROLLBACK", id, dryRun: true })).status, 200, id);
+    }
+    assertEquals([await rollBack(owner, ids[80] ?? ""), ...await visit(owner, "")], [200, "80"]);
+  },
+);
+
+testAsOwner("records expire with the versions, except the live one and the one before it", async (owner) => {
+  const ids: string[] = [];
+  for (const text of ["1", "2", "3", "4"]) {
+    ids.push(await deployPage(owner, text));
+    const now = Date.now();
+    await eventually(() => Date.now() > now + 1);
+  }
+  assertEquals(await list(owner), [`${ids[3]}*`, ids[2]]);
+}, { server: { keepVersionsMs: 0 } });
+
+testAtSmallServer("a full server passes a rollback on, also that of a key", async (owner) => {
+  const id = await deploy(owner, { "index.html": "1", "scan.txt": "scan" });
+  await owner.run("delete www/scan.txt");
+  const ci = await owner.addKey({ name: "ci", read: [], write: ["www/"] });
+  await putAtHome(owner, { "videos/a.mp4": large("video") });
+  await untilRented(owner, "joining");
+  await deploy(owner, { "index.html": "2" });
+  owner.address = owner.ring.server(0).address;
+  owner.logIn(ci);
+  assertEquals([await rollBack(owner, id), ...await visit(owner, " scan.txt")], [200, "1", 404]);
+  owner.logIn();
+  assertEquals(await owner.send({ method: "POST", target: `/_ring/publish?id=${id}` }), 200);
+  assertEquals(await visit(owner, "scan.txt"), ["scan"]);
+});
+
 type Side = (owner: Owner) => Promise<unknown>;
 
+interface Apart {
+  readonly site: Site;
+  readonly sides: readonly [Side, Side];
+  readonly check: Side;
+  /** Whether the servers keep no versions, so that they cannot merge. */
+  readonly isForgetful?: true;
+}
+
 /** Lets two servers with a site take turns, and then meet. */
-function testApart(name: string, { site, sides, check }: { site: Site; sides: readonly [Side, Side]; check: Side }) {
+function testApart(name: string, { site, sides, check, isForgetful }: Apart): void {
   Deno.test(name, needs("net", "read", "write", "env"), async () => {
     using stack = new DisposableStack();
     const home = stack.adopt(Deno.makeTempDirSync(), (path) => Deno.removeSync(path, { recursive: true }));
-    const options = { secret: new Secret(Secret.generate()), web: { ip, port: 0, site: "www/" } };
+    const web = { ip, port: 0, site: "www/" };
+    const options = { secret: new Secret(Secret.generate()), web, ...(isForgetful && { keepVersionsMs: 0 }) };
     await using ring = await Ring.start({ size: 2, onDisk: true, server: options });
     const owner = new Owner(ring, home, options.secret);
     const start = async (index: number) => {
@@ -149,6 +213,7 @@ function testApart(name: string, { site, sides, check }: { site: Site; sides: re
     await start(1);
     await sides[1](owner);
     await start(0);
+    if (isForgetful) return void await check(owner);
     await eventually(async () => (await visit(owner, "loser.txt", 1))[0] === 404 && (await list(owner)).length === 3);
     await eventually(async () => (await visit(owner, " loser.txt")).join() === "winner,404", { what: "the merge" });
     await check(owner);
@@ -195,3 +260,20 @@ for (const [what, headers] of [["no", {}], ["another", { _headers: "/*\n  X-A: b
     },
   });
 }
+
+testApart("a merge that lacks a version is a problem, until the next deploy", {
+  site: { "index.html": "1", "a.css": "a" },
+  sides: [
+    (owner) => deploy(owner, { "index.html": "1", "a.css": "loser" }),
+    (owner) => deploy(owner, { "index.html": "winner", "a.css": "a" }),
+  ],
+  isForgetful: true,
+  async check(owner) {
+    owner.address = owner.ring.server(1).address;
+    const isMixed = async () => (await owner.run("status")).output.includes("mixture of two deploys");
+    await eventually(isMixed);
+    await deploy(owner, { "index.html": "winner", "a.css": "a" });
+    await eventually(async () => !await isMixed());
+    assertEquals(await visit(owner, " a.css"), ["winner", "a"]);
+  },
+});
