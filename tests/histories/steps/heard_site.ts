@@ -51,6 +51,8 @@ export interface Expected {
   readonly mayFail: readonly string[];
   /** Whether the server is alone. S3's index of keys is no first file: lists wait until its refused writes have settled. */
   readonly isAlone?: boolean;
+  /** Whether it has started alone after the other one has run without it. Then it refuses the lists of programs. */
+  readonly isOutlived?: boolean;
   /** The paths that are left out, as their bodies would never arrive. */
   readonly skipped: readonly string[];
   /** Whether visitors may have to wait for another server. */
@@ -96,7 +98,7 @@ export async function visitSite(
 /** Reads each small file as the owner, by WebDAV, S3 and the ring's port, and lists them. */
 export async function readAsOwner(
   server: Server,
-  { sites, mayFail, isAlone, skipped }: Expected,
+  { sites, mayFail, isAlone, isOutlived, skipped }: Expected,
 ): Promise<readonly string[]> {
   const { owner } = server;
   const found: string[] = [];
@@ -106,7 +108,7 @@ export async function readAsOwner(
   if (isAlone && list.status === 503) list = await passTime(settleMsMax).then(askForList);
   for (const path of Object.keys(sizes)) {
     const isListed = list.text.includes(`<Key>${path}</Key>`);
-    if (sites.every(({ files }) => files.has(path) !== isListed)) {
+    if (!(isOutlived && list.status === 503) && sites.every(({ files }) => files.has(path) !== isListed)) {
       found.push(`the list of S3 (${list.status}) ${isListed ? "has" : "lacks"} ${path}`);
     }
     if (skipped.includes(path) || path === "film.mp4") continue;
