@@ -60,8 +60,13 @@ export function isPicture({ name, contentType = "" }: Named): boolean {
   return contentType.startsWith("image/") || isRawPhoto(name);
 }
 
-export function isVideo({ contentType = "" }: Named): boolean {
-  return contentType.startsWith("video/");
+export function isVideo(file: Named): boolean {
+  return file.contentType?.startsWith("video/") === true && !mayBeScript(file);
+}
+
+/** Whether a file has an ending of TypeScript, whose content type is that of a video. Cameras use numbers. */
+export function mayBeScript({ name }: Named): boolean {
+  return /\.m?ts$/.test(name) && !/(?:^|\/)\d+\.mts$/.test(name);
 }
 
 /** Whether an entry is one that Macs and other systems leave in folders, such as `.DS_Store`. */
@@ -78,6 +83,7 @@ export function isSideFile({ name }: Named): boolean {
 export function describeKind({ name, contentType = "" }: Named): string {
   const [, type = "", kind = "", format = ""] = /^(([^/]*)\/(?:x-)?(\w*)[^;]*)/.exec(contentType) ?? [];
   if (isRawPhoto(name)) return "Raw photo";
+  if (mayBeScript({ name })) return "TypeScript or MPEG stream";
   if (kind === "image") return `${format.toUpperCase()} picture`;
   return kind === "video" ? `${format.replace("quicktime", "mov").toUpperCase()} film` : type;
 }

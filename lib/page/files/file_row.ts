@@ -4,7 +4,7 @@ import { folderAbove } from "../../protocol/records/name.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import { downloadAttributes } from "../addresses.ts";
 import { element } from "../shared/element.ts";
-import { isFolder, isPicture, isVideo } from "../../albums/file_kind.ts";
+import { isFolder, isPicture, isVideo, mayBeScript } from "../../albums/file_kind.ts";
 import type { Entry } from "./folder.ts";
 import { fileIcon, icon } from "../controls/icon.ts";
 import { lastPart } from "./names.ts";
@@ -60,7 +60,9 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
   const link = element(
     "a",
     { ...target, title: text },
-    isFolder(entry) ? icon("folder", "folder") : fileIcon(isPicture(entry) ? "image/" : contentType),
+    isFolder(entry)
+      ? icon("folder", "folder")
+      : fileIcon(isPicture(entry) ? "image/" : mayBeScript(entry) ? "" : contentType),
     ...(thumbnail === undefined ? [] : [thumbnail]),
     element("span", { class: "both" }, words(text), element("span", { class: "meta" }, meta)),
     ...(place === "" ? [] : [element("span", { class: "path" }, place)]),
@@ -100,7 +102,7 @@ function presentActions(
     title: "Delete",
   }, icon("bin"));
   remove.addEventListener("click", () => onDelete([name]));
-  if (isFolder(entry) || entry.isUnavailable) return [remove];
+  if (isFolder(entry)) return [remove];
   const attributes = { "aria-label": `Download ${text}`, title: "Download" };
   const download = element(
     "a",

@@ -1,5 +1,5 @@
 /** The preview of a file: a picture, a PDF, a rendered page, or the beginning of a text. Scripts do not run. */
-import { isPdfType } from "../../albums/file_kind.ts";
+import { isPdfType, mayBeScript } from "../../albums/file_kind.ts";
 import { decodeText, isInvalidText } from "../../runtime/text.ts";
 import { element } from "../shared/element.ts";
 import { fileIcon } from "../controls/icon.ts";
@@ -14,7 +14,11 @@ const pageWidth = 1024;
 const pdfBytesMax = 20_000_000;
 
 /** The content types of texts, including those that do not begin with `text/`. */
-const textType = /^text\/|^application\/(?:json|xml|javascript|yaml|toml)\b|\+(?:json|xml)\b/;
+const textType = /^text\/|^application\/(?:json|xml|javascript|yaml|toml)\b|\+(?:json|xml)\b|mpegurl/;
+
+/** The control characters that a text does not have. It may have tabs, line and page breaks, and colour codes. */
+// deno-lint-ignore no-control-regex
+const binarySign = /[\0-\x07\x0e-\x19\x1c-\x1f]/;
 
 export function showPreview(host: HTMLElement, file: Source): void {
   const { url, contentType = "" } = file;
@@ -27,13 +31,11 @@ export function showPreview(host: HTMLElement, file: Source): void {
       else picture.replaceWith(fileIcon(contentType));
     };
     host.append(picture);
-  } else if (contentType.startsWith("video/")) {
-    const video = element("video", { src: url, controls: true, preload: "metadata" });
-    const notice = element("p", {}, "This video cannot be played here. Download it.");
-    video.onerror = () => video.videoWidth === 0 && video.replaceWith(notice);
-    replaceWhileBlank(video, notice);
-    host.append(video);
-  } else if (contentType.startsWith("audio/")) {
+  } else if (mayBeScript(file)) {
+    host.append(fileIcon(""));
+    showText(host, file).then((isBinary) => isBinary && showVideo(host, url), ignoreNetworkError);
+  } else if (contentType.startsWith("video/")) showVideo(host, url);
+  else if (contentType.startsWith("audio/") && !textType.test(contentType)) {
     host.append(element("audio", { src: url, controls: true, preload: "metadata" }));
   } else if (contentType.startsWith("text/html")) host.append(pageAt(url, name));
   else if (isPdfType(contentType)) {
@@ -42,8 +44,16 @@ export function showPreview(host: HTMLElement, file: Source): void {
     if (navigator.pdfViewerEnabled && (file.size ?? 0) <= pdfBytesMax) showPdf(host, file).catch(ignoreNetworkError);
   } else {
     host.append(fileIcon(contentType));
-    if (textType.test(contentType)) showText(host, url).catch(ignoreNetworkError);
+    showText(host, file).catch(ignoreNetworkError);
   }
+}
+
+function showVideo(host: HTMLElement, url: string): void {
+  const video = element("video", { src: url, controls: true, preload: "metadata" });
+  const notice = element("p", {}, "This video cannot be played here. Download it.");
+  video.onerror = () => video.videoWidth === 0 && video.replaceWith(notice);
+  replaceWhileBlank(video, notice);
+  host.replaceChildren(video);
 }
 
 function pageAt(url: string, name: string): HTMLIFrameElement {
@@ -72,14 +82,21 @@ async function showPdf(host: HTMLElement, { url, name }: Source): Promise<void> 
 /** How much of a text is shown, in bytes. */
 const noteBytesMax = 1500;
 
-async function showText(host: HTMLElement, url: string): Promise<void> {
-  const answer = await fetch(url, { headers: { "Range": `bytes=0-${noteBytesMax - 1}` } });
+/**
+ * Shows the beginning of a file as plain text. Most source files have no type of text, so their content decides.
+ * Returns whether the file is binary, and not shown.
+ */
+async function showText(host: HTMLElement, { url, size, contentType = "" }: Source): Promise<boolean> {
   // The server refuses the range for an empty file, as it has no first byte.
-  if (!answer.ok) return;
+  if (size === 0) return false;
+  const answer = await fetch(url, { headers: { "Range": `bytes=0-${noteBytesMax - 1}` } });
+  if (!answer.ok) return false;
   // The range may end inside a character.
   const text = decodeText(new Uint8Array(await answer.arrayBuffer())).replace(/\ufffd$/, "");
+  if (!textType.test(contentType) && binarySign.test(text)) return true;
   const warning = isInvalidText(text) ? "This file is not in UTF-8, so some letters cannot be shown.\n\n" : "";
   host.replaceChildren(element("pre", {}, warning + text));
+  return false;
 }
 
 /** The icon stays if the server does not answer. */
