@@ -107,6 +107,8 @@ export interface FolderEntry extends Maybe<Content>, Partial<Omit<FolderContent,
   isPrivate?: boolean;
   /** Of a folder that is not private: whether visitors need a password from a `_headers`. */
   hasPassword?: boolean;
+  /** Of the result of a search: whether the server cannot tell now who reads it. */
+  hasUnknownReaders?: true;
   /** Of a file: whether only a server that is off has its content. */
   isUnavailable?: true | undefined;
   stamp?: string | undefined;

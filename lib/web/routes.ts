@@ -106,7 +106,11 @@ export const routes: readonly Route[] = [
     whileCatchingUp: "secret",
     handle: (routes, call) => routes.health(call),
   },
-  { path: "_ring/files.json", ...forReaders, handle: compressed(report((control, request) => control.files(request))) },
+  {
+    path: "_ring/files.json",
+    ...forReaders,
+    handle: compressed((routes, call) => routes.controlFor(call).files(call.request, routes.parts.rules)),
+  },
   {
     path: "_ring/folder.json",
     ...forReaders,

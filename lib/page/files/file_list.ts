@@ -22,6 +22,8 @@ import { ListGallery } from "./list_gallery.ts";
 import { startKeys } from "./list_keys.ts";
 import { ListRows } from "./list_rows.ts";
 import { Locks } from "./locks.ts";
+import { countNames } from "./names.ts";
+import { bestFirst } from "./search_order.ts";
 import type { FileChange } from "../servers/ring.ts";
 import { fileRoute } from "../route.ts";
 import type { Selection } from "./selection.ts";
@@ -253,9 +255,11 @@ export class FileList {
 
   #render(): void {
     const sign = this.#isDescending ? -1 : 1;
-    const sorted = this.#entries.filter((entry) => !isOfSystem(entry)).sort((a, b) =>
+    let sorted = this.#entries.filter((entry) => !isOfSystem(entry)).sort((a, b) =>
       Number(isFolder(b)) - Number(isFolder(a)) || sign * this.#compare(a, b) || collator.compare(a.name, b.name)
     );
+    const { search } = this.#folder;
+    if (search !== "" && this.#sortKey === "name" && !this.#isDescending) sorted = bestFirst(sorted, search);
     const { tiles, companions } = this.#rows.view = this.#gallery.arrange(sorted, {
       isBlank: this.#tiles.length === 0,
       isShared: this.#shared?.root !== undefined,
@@ -315,6 +319,8 @@ export class FileList {
       )
     );
     this.#crumbs.replaceChildren(element("ol", {}, ...items));
+    // Each result of a search names its own readers. The word keeps its space, so that the search field stays in place.
+    find("access", HTMLElement).style.visibility = this.#folder.search === "" ? "" : "hidden";
     this.#search.placeholder = folder === "" ? "Search all files" : "Search here";
   }
 
@@ -326,7 +332,8 @@ export class FileList {
     const count = isPartial
       ? `The first ${countText(entriesMax, "file")}; search for the others`
       : `${isMore ? "more than " : ""}${countText(files, "file")}`;
-    const text = search !== "" ? `${count} found` : isMore ? count : `${count}, ${sizeText(size)}`;
+    const found = isPartial ? count : countNames(this.shown.map(({ name }) => name));
+    const text = search !== "" ? `${found} found` : isMore ? count : `${count}, ${sizeText(size)}`;
     setText(this.#summary, !isLoaded || this.#tiles.length === 0 ? "" : text);
   }
 

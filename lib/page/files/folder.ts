@@ -53,6 +53,7 @@ const shownFields = [
   "isAlbum",
   "isPrivate",
   "hasPassword",
+  "hasUnknownReaders",
   "isUnavailable",
   "stamp",
   "since",
@@ -157,7 +158,7 @@ export class Folder {
           onAccess: (access) => this.access = access,
           onEarlier: (name) => this.earlier = name,
         })
-        : readFiles({ words: this.search, prefix: this.name }, signal);
+        : readFound({ words: this.search, prefix: this.name }, signal);
       for await (const entry of entries) {
         if (entry === "pause") {
           if (!this.isLoaded && found.size > this.entries.size) this.#show(found);
@@ -200,10 +201,10 @@ export class Folder {
     if (isHeadersFile(name)) this.#reloading ??= setTimeout(() => this.load(), this.#recountMs);
     if (!name.startsWith(this.name)) return;
     this.#newer?.push(record);
-    // The server counts the files in subfolders, and decides whether a new file matches the search.
-    if (this.search === "" ? name.includes("/", this.name.length) : !deleted && !this.entries.has(name)) {
+    // The server counts the files in subfolders, and decides what a search finds, and who can read that.
+    if (this.search !== "" || name.includes("/", this.name.length)) {
       this.#reloading ??= setTimeout(() => this.load(), this.#recountMs);
-      return;
+      if (this.search === "" || !deleted) return;
     }
     if (deleted) {
       if (!this.entries.delete(name)) return;
@@ -295,9 +296,20 @@ async function* readFolder(
   }
 }
 
+/** Reads the results of a search: files, and empty folders. */
+async function* readFound(
+  query: { prefix: string; words: string },
+  signal: AbortSignal,
+): AsyncGenerator<Entry | "pause"> {
+  yield* readFiles(query, signal);
+  for await (const found of readFiles({ ...query, folders: "" }, signal)) {
+    yield found === "pause" ? found : { ...found, files: 0 };
+  }
+}
+
 /** Reads the files of a folder and of all its subfolders. Yields `"pause"` after each page of the list. */
 export async function* readFiles(
-  query: { prefix: string; words?: string; limit?: string },
+  query: { prefix: string; words?: string; folders?: string; limit?: string },
   signal?: AbortSignal,
 ): AsyncGenerator<Entry | "pause"> {
   let after: string | undefined = "";
@@ -305,9 +317,7 @@ export async function* readFiles(
     const { files, next }: Replies["files.json"] = await readAnswer<"files.json">(
       request("files.json", { ...query, after }, signal),
     );
-    for (const { name, size, contentType, sha256, etag, isUnavailable, modified } of files) {
-      yield { name, size, contentType, sha256, etag, isUnavailable, modified: Date.parse(modified) };
-    }
+    for (const { stamp: _, modified, ...file } of files) yield { ...file, modified: Date.parse(modified) };
     yield "pause";
     after = next;
   }

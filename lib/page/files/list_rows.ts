@@ -118,12 +118,14 @@ export class ListRows {
     return { entry, row, look };
   }
 
-  /** Marks the entries whose readers are not those of their folder. Guests, searches and the past have no such word. */
+  /** Marks each result of a search, and the entries whose readers are not those of their folder. */
   #accessOf(entry: Entry): string {
     const { at, search, access } = this.#parts.folder;
-    // The server looks up only the passwords of folders.
+    if (link !== undefined || at !== undefined || entry.hasUnknownReaders) return "";
+    if (search !== "") return accessOf(entry);
+    // The list of a folder has only the passwords of folders.
     const own = accessOf({ hasPassword: access === "password" && !isFolder(entry), ...entry });
-    return link !== undefined || at !== undefined || search !== "" || own === access ? "" : own;
+    return own === access ? "" : own;
   }
 
   /**

@@ -3,7 +3,7 @@
  *
  * A word may be any piece of the path, as Chinese has no spaces. It may span separators only from the start of a word:
  * "email" finds `e-mail`, but "2012" does not find `2020-12`. A date such as "2025-02-20" is one word, as its parts
- * would find the whole year.
+ * would find the whole year. A `#` or a dot before a word has to be in the name, too: ".doc" does not find `Documents`.
  *
  * Each word becomes a regular expression with all forms of its letters. That is several times as fast as removing the
  * case and the accents from every name.
@@ -25,6 +25,13 @@ const separators = "\\s!-/:-@[-`{-~¡«´·»¿ʼ‐-‧、。〈-〟・！-／�
 /** A separator within a date or another number. */
 const numberGap = /(?<=\d)[-./_](?=\d)/;
 
+/** The same without the dot: "1.2" does not find `12`. Only a word with a year is taken for a date. */
+const undatedGap = /(?<=\d)[-/_](?=\d)/;
+const year = /\d{4}/;
+
+/** A word of a query, such as `tax`, `.pdf`, `#3` or `c#`. A dot at its end is punctuation, as in "Dr. Smith". */
+const queryWord = new RegExp(`[.#]?(?:[^${separators}]|${numberGap.source})+(?:#(?![^${separators}]))?|#`, "g");
+
 /** Returns the names that match, in their order. It takes them as the lines of one text, which is much faster. */
 export type NameFilter = (lines: string) => string[];
 
@@ -40,14 +47,14 @@ interface Alphabet {
 let alphabet: Alphabet | undefined;
 
 /**
- * The filter for a query. A query without any word, such as `#`, has to be a piece of the name.
+ * The filter for a query. A query without any word, such as `+`, has to be a piece of the name.
  *
  * @param prefix of all names. If its folder has every word, one of them has to be below that folder, too
  */
 export function filterByWords(query: string, prefix = ""): NameFilter {
   const folders = prefix.split("/").slice(0, -1);
   const below = (name: string) => name.split("/").slice(folders.length).join("/");
-  const words = fold(query).match(new RegExp(`(?:[^${separators}]|${numberGap.source})+`, "g"));
+  const words = fold(query).match(queryWord);
   if (words === null) return (lines) => lines.split("\n").filter((name) => below(name).includes(query.trim()));
   const { forms, expand } = alphabet ??= makeAlphabet();
   // The longest word comes first, as it probably excludes the most names.
@@ -66,13 +73,17 @@ export function filterByWords(query: string, prefix = ""): NameFilter {
 function patternOf(word: string, forms: Alphabet["forms"]): RegExp {
   const anyFormOf = (letter: string) => {
     const split = letter.normalize("NFD");
-    return `(?:${letter}|[${forms.get(letter) ?? ""}]${split === letter ? "" : `|${split}`})`;
+    return `(?:${letter.replace(".", "\\.")}|[${forms.get(letter) ?? ""}]${split === letter ? "" : `|${split}`})`;
   };
+  // A gap beside a dot or a `#` could match that sign, too, and backtracking would take exponential time.
+  const isSign = (letter = ".") => letter === "." || letter === "#";
+  const join = (letters: readonly string[], gap: string) =>
+    letters.map((letter, at) => (isSign(letter) || isSign(letters[at - 1]) ? "" : gap) + anyFormOf(letter)).join("");
   let left = wordLettersMax;
-  const parts = word.split(numberGap).map((part) => [...part].filter(() => left-- > 0).map(anyFormOf))
+  const parts = word.split(year.test(word) ? numberGap : undatedGap).map((part) => [...part].filter(() => left-- > 0))
     .filter((letters) => letters.length > 0);
-  const within = parts.map((letters) => letters.join(`[${accents}]*`)).join(`[${separators}]*`);
-  const spanning = `(?<![^${separators}])${parts.flat().join(`[${separators}${accents}]*`)}`;
+  const within = parts.map((letters) => join(letters, `[${accents}]*`)).join(`[${separators}]*`);
+  const spanning = `(?<![^${separators}])${join(parts.flat(), `[${separators}${accents}]*`)}`;
   return new RegExp(`${within}|${spanning}`);
 }
 

@@ -38,3 +38,21 @@ Deno.test("a date finds only its day, however the name writes it", () => {
   for (const query of ["2025-02-20", "2025.02"]) assertEquals(filterByWords(query)(lines), days, query);
   assertEquals(filterByWords("1.".repeat(5000))(lines), []);
 });
+
+Deno.test("a # and a dot have to be in the name, except for a dot at the end of a word", () => {
+  const names = ["Documents/Dr Who 3.txt", "a final.doc", "c#/bug #3", "music 12", "v1.2"];
+  const found: Readonly<Record<string, readonly string[]>> = {
+    ".doc": ["a final.doc"],
+    "a.doc": ["a final.doc"],
+    "#3": ["c#/bug #3"],
+    "bug#3": ["c#/bug #3"],
+    "C#": ["c#/bug #3"],
+    "3 #": ["c#/bug #3"],
+    "1.2": ["v1.2"],
+    "Dr. Who": ["Documents/Dr Who 3.txt"],
+  };
+  for (const [query, wanted] of Object.entries(found)) {
+    assertEquals(filterByWords(query)(names.join("\n")), wanted, query);
+  }
+  assertEquals(filterByWords(`${"1.".repeat(15)}2`)("1.........".repeat(100)), []);
+});
