@@ -70,6 +70,9 @@ import { isCrossSite } from "./authorization.ts";
 import type { Keys } from "./keys.ts";
 import { loginMarkOf } from "./login_mark.ts";
 
+/** How long a stream of events lasts at most, in milliseconds: timers have 31 bits. */
+const streamMsMax = 2 ** 31 - 1;
+
 /** The most logins with the ring's secret, or with one key; and with all of them. A further one ends the oldest. */
 export const loginsPerUserMax = 50;
 const loginsMax = 1000;
@@ -294,7 +297,8 @@ export class Logins {
   /** Sends a stream of events only while the login of its session, or of its ticket, has not ended. */
   whileLoggedIn(request: WebRequest, reply: Reply): Reply {
     const ticket = decodeToken(new URLSearchParams(queryOf(request.url)).get("ticket") ?? "");
-    const tokens = [ticket ?? [], this.sessionOf(request) ?? []].flat();
+    const session = this.sessionOf(request);
+    const tokens = [ticket ?? [], session ?? []].flat();
     const hasEnded = () => tokens.some((token) => this.#hasEnded(token));
     if (hasEnded()) {
       releaseReply(reply);
@@ -310,7 +314,13 @@ export class Logins {
           if (activity.internalFiles !== internalFiles && hasEnded()) output.destroy();
           internalFiles = activity.internalFiles;
         });
-        output.once("close", unsubscribe);
+        // No event reports that a login has expired.
+        const leftMs = Math.min((session?.end ?? Infinity) * 1000 - Date.now(), streamMsMax);
+        const expiry = setTimeout(() => output.destroy(), leftMs);
+        output.once("close", () => {
+          unsubscribe();
+          clearTimeout(expiry);
+        });
         write(output);
       },
     };

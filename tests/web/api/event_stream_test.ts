@@ -1,4 +1,6 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { startSession } from "../../../lib/protocol/wire/token.ts";
 import type { RingEvent } from "../../../lib/status/traffic/activity.ts";
 import { listenersMax } from "../../../lib/web/api/event_stream.ts";
 import { Client } from "../../server/crowd.ts";
@@ -23,9 +25,9 @@ class Listener implements Disposable {
     this.#connection = connection;
   }
 
-  static async open(site: OpenSite): Promise<Listener> {
+  static async open(site: OpenSite, headers: Record<string, string> = {}): Promise<Listener> {
     const connection = await site.connect();
-    await connection.send(encodeRequest({ target: "/_ring/events" }));
+    await connection.send(encodeRequest({ target: "/_ring/events", headers }));
     const { status, fields } = await connection.receiveHead();
     assertEquals(status, 200);
     assertEquals(fields.find(([name]) => name === "content-type")?.[1], "text/event-stream");
@@ -159,5 +161,17 @@ Deno.test({
     await eventually(() => listener.text.includes('"name":"b"'), { what: "the file" });
     assertStringIncludes(listener.text, 'event: lock\ndata: {"name":"a"}\n');
     assertEquals(listener.text.includes("_ring/"), false);
+  },
+});
+
+Deno.test({
+  name: "a stream ends when its login expires",
+  ...needs("net"),
+  fn: async () => {
+    const secret = new Secret(Secret.generate());
+    await using site = await openSite({ secret });
+    const [cookie = ""] = startSession(secret, { isEncrypted: false, seconds: 2 }).split(";");
+    using listener = await Listener.open(site, { "Cookie": cookie });
+    await eventually(() => listener.isEnded, { what: "the end" });
   },
 });
