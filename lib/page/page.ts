@@ -13,6 +13,7 @@ import { Circle } from "./servers/circle.ts";
 import { type Done, noteClock, takeLinkNews } from "./command.ts";
 import { startDropZone } from "./uploads/drop_zone.ts";
 import type { NamedFile } from "./uploads/dropped.ts";
+import { followChanges, reportChange } from "./changes.ts";
 import { find, setAttributes, setText } from "./shared/element.ts";
 import { factsOf } from "./servers/facts.ts";
 import { FileList } from "./files/file_list.ts";
@@ -27,10 +28,20 @@ import { LoginMenu } from "./login/login_menu.ts";
 import { isIp, type Member, stateOf } from "../status/members.ts";
 import { askNewFolder, askNewName, askTarget } from "./files/name_questions.ts";
 import { describeNames, lastPart, overlap } from "./files/names.ts";
+import { ask } from "./controls/question.ts";
 import { Panel } from "./controls/panel.ts";
 import { dropRepeatedPresses, hasText, isUndoKey, onPress } from "./controls/presses.ts";
 import type { Context } from "./files/renaming.ts";
-import { enterLink, followLink, isAdder, isGuest, leaveIfEnded, mayChange, showRights } from "./login/rights.ts";
+import {
+  enterLink,
+  followLink,
+  isAdder,
+  isGuest,
+  isOutsideLink,
+  leaveIfEnded,
+  mayChange,
+  showRights,
+} from "./login/rights.ts";
 import { Ring } from "./servers/ring.ts";
 import { fileRoute, followRename, parts, readRoute } from "./route.ts";
 import { Selection } from "./files/selection.ts";
@@ -104,11 +115,11 @@ const ring = new Ring({
     if (id !== ring.ownId) return;
     files.apply(change.record);
     history?.refresh();
-    const { part, rest } = readRoute();
-    if (part === "files" && rest === change.record.name) showFile(rest);
+    reportChange("file");
+    if (readRoute().rest === change.record.name) refreshPanel();
   },
   onLock: () => files.locks.load(),
-  onShare: handleShare,
+  onMove: followRename,
   onOwn: handleOwn,
   onHealth: showRing,
   onLostLogin: () =>
@@ -181,6 +192,11 @@ document.addEventListener("click", async ({ target }) => {
   const said = anchor instanceof HTMLAnchorElement && await (await loadOnDemand()).refusalOf(anchor.href);
   if (said) toast.show(said);
 });
+followChanges(["folder"], showReaders);
+followChanges(["share"], handleShare);
+followChanges(["past"], refreshPanel);
+followChanges(["folder", "past"], () => history?.refresh());
+followChanges(["status"], () => ring.loadStatus({ isFresh: true }));
 openInbox(ringUrl(home));
 addEventListener("hashchange", showRoute);
 find("skip", HTMLElement).addEventListener("click", (event) => {
@@ -196,7 +212,9 @@ document.addEventListener("keydown", (event) => {
     find("files-search", HTMLElement).focus();
   }
   // Undo also works in an empty search field, which gets the focus after the last file of a folder was deleted.
-  if (isUndoKey(event) && !hasText(target) && !isIn("dialog:not(#viewer)")) actions.whenIdle(() => toast.press("Undo"));
+  if (isUndoKey(event) && !hasText(target) && !isIn("#question, #login-dialog")) {
+    actions.whenIdle(() => toast.press("Undo"));
+  }
 });
 setInterval(() => {
   showRing();
@@ -249,12 +267,10 @@ async function share(
   { name, isPrivate = files.access === "private" }: { name: string; isPrivate?: boolean | undefined },
 ): Promise<void> {
   const { openSharing } = await loadOwnerParts();
-  // The status has the public folders, which decide about the addresses of files.
-  const onAccess = () => ring.loadStatus().then(() => Promise.all([files.load(), filePanel?.showReaders()]));
   await openSharing(name, {
     isPrivate,
     site: ring.status?.site,
-    onAccess,
+    onAccess: showReaders,
     onLinks: handleShare,
   });
 }
@@ -322,7 +338,7 @@ function isCheckShown(): boolean {
 /** Shows the part of the page, and the file or server, that the route points to. */
 function showRoute(): Promise<void> | undefined {
   if (ring.hasLostLogin) return;
-  if (readRoute().part !== "files") enterLink();
+  if (isOutsideLink()) enterLink();
   const { part, rest, photo } = readRoute();
   for (const tab of find("tabs", HTMLElement).querySelectorAll("a")) {
     setAttributes(tab, { "aria-current": tab.hash === `#/${part}` && "page" });
@@ -420,6 +436,18 @@ function showFolder(): void {
   find("rename-folder", HTMLElement).hidden = folder === "" || !mayChange(ring.status, folderAbove(folder));
 }
 
+/** Reads again who can read the files. The status has the public folders, which decide about their addresses. */
+async function showReaders(): Promise<void> {
+  await Promise.all([ring.loadStatus({ isFresh: true }), files.load()]);
+  await refreshPanel();
+}
+
+/** Updates the panel of a file, if one is open. */
+function refreshPanel(): Promise<void> | undefined {
+  const { part, rest } = readRoute();
+  if (part === "files" && /[^/]$/.test(rest)) return showFile(rest);
+}
+
 function handleShare(): void {
   loadLinks();
   history?.refresh();
@@ -455,6 +483,8 @@ async function handleOwn(isHeard: boolean): Promise<undefined> {
   loadLinks();
   // Reads the history after the files, because the history of a large ring keeps the server busy for a while.
   if (readRoute().part === "files") await loaded;
+  refreshPanel();
+  for (const change of ["file", "share"] as const) reportChange(change);
   await startOwnerParts();
   await history?.load();
 }
@@ -494,6 +524,12 @@ async function takeBack(chosen: readonly string[]): Promise<void> {
   await uploads?.takeBack(found.bundles.flat());
 }
 
+/** Asks before a deletion with a link, which has neither Undo nor deleted files. */
+async function confirmAsGuest(names: readonly string[]): Promise<boolean> {
+  const title = `Delete ${describeNames(names)} for everybody?`;
+  return link === undefined || await ask({ title, text: "You cannot undo this.", confirm: "Delete" }) !== undefined;
+}
+
 async function deleteChosen(chosen: readonly string[], onProgress: OnProgress): Promise<void> {
   const context = contextNow();
   const parts = await loadParts();
@@ -503,10 +539,12 @@ async function deleteChosen(chosen: readonly string[], onProgress: OnProgress): 
   const names = found.bundles.flat();
   const { undoBytes, mounts = [] } = ring.status ?? {};
   const inBucket = overlap(names, mounts) ? "The ring keeps no older versions of files in a bucket" : "";
+  const loss = undoBytes === undefined ? "The servers keep no older versions" : inBucket;
+  if (loss === "" && !await confirmAsGuest(chosen)) return;
   const done = await parts.deleteFiles(found, {
     // Guests can neither undo nor purge.
     bytes: isGuest(ring.status) ? 0 : names.reduce((sum, name) => sum + (context.files.entryOf(name)?.size ?? 0), 0),
-    loss: undoBytes === undefined ? "The servers keep no older versions" : inBucket,
+    loss,
     onProgress,
   });
   if (done === undefined) return;

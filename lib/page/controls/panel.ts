@@ -88,12 +88,11 @@ export class Panel {
     }
   }
 
-  /** Keeps the focus in the panel while it covers the page. */
+  /** Keeps the focus in the panel while it covers the page. Messages stay in reach, so it is not `aria-modal`. */
   #cover(): void {
     const isCovered = this.isOpen && narrow.matches;
     setAttributes(this.#root, {
       role: isCovered && "dialog",
-      "aria-modal": isCovered && "true",
       "aria-label": isCovered && this.#title,
     });
     for (const id of ["top", "state", "view"]) {

@@ -29,6 +29,26 @@ export class Toast {
         this.#before = relatedTarget;
       }
     });
+    this.#stayOnTop();
+    // Panels and dialogs leave this space free.
+    new ResizeObserver(() => document.body.style.setProperty("--toast", `${this.#root.offsetHeight}px`))
+      .observe(this.#root);
+  }
+
+  /** Moves the message into the uppermost dialog: all outside it is covered, and hidden from screen readers. */
+  #stayOnTop(): void {
+    const [home, announcer] = [find("pills", HTMLElement), find("announcer", HTMLElement)];
+    /** In the order in which they were opened. */
+    let dialogs: Element[] = [];
+    const observer = new MutationObserver(() => {
+      const open = [...document.querySelectorAll("dialog[open]")];
+      dialogs = [...new Set([...dialogs.filter((dialog) => open.includes(dialog)), ...open])];
+      // After a logout the messages stay away, with the rest of the page.
+      const place = home.isConnected ? dialogs.at(-1) ?? home : home;
+      if (this.#root.parentNode !== place) place.append(this.#root, announcer);
+    });
+    observer.observe(document.documentElement, { subtree: true, attributeFilter: ["open"] });
+    observer.observe(document.body, { childList: true });
   }
 
   /** Whether it shows the result of an action, and not its progress. */

@@ -5,13 +5,26 @@ import type { ListRows } from "./list_rows.ts";
 
 /**
  * The arrow keys move the focus from the search field through the rows, and Home and End move it to the first and the
- * last one. An open panel then shows the focused file. Space selects, and Delete deletes.
+ * last one. An open panel then shows the focused file. Space selects, and Delete deletes. Tab skips the other rows while
+ * the selection or a message has buttons, and Shift+Tab returns.
  */
 export function startKeys(rows: ListRows, onDelete: (name: string) => void): void {
   find("files-search", HTMLElement).addEventListener("keydown", (event) => {
     if (event.key !== "ArrowDown" || rows.view.tiles.length === 0) return;
     event.preventDefault();
     rows.focus.moveFar(0);
+  });
+  const pills = find("pills", HTMLElement);
+  const firstButton = () => controlsIn(pills)[0];
+  /** The index of the row that Tab has left for the buttons. */
+  let left: number | undefined;
+  pills.addEventListener("keydown", (event) => {
+    if (event.key !== "Tab" || !event.shiftKey || event.target !== firstButton() || left === undefined) return;
+    event.preventDefault();
+    rows.focus.moveFar(Math.min(left, rows.view.tiles.length - 1));
+  });
+  pills.addEventListener("focusout", ({ relatedTarget }) => {
+    if (!(relatedTarget instanceof Node && pills.contains(relatedTarget))) left = undefined;
   });
   const showFocused = () => {
     const name = document.activeElement?.closest("tr")?.dataset.name ?? "";
@@ -35,6 +48,15 @@ export function startKeys(rows: ListRows, onDelete: (name: string) => void): voi
     } else if (key === " " && target instanceof HTMLAnchorElement) {
       event.preventDefault();
       if (!repeat) row.querySelector("input")?.click();
+    } else if (key === "Tab" && !event.shiftKey && target === controlsIn(row).at(-1)) {
+      if (controlsIn(pills).every(({ id }) => id === "toast-close")) return;
+      event.preventDefault();
+      firstButton()?.focus();
+      left = Number(index);
     } else if (key === "Delete") onDelete(name);
   });
+}
+
+function controlsIn(part: Element): HTMLElement[] {
+  return [...part.querySelectorAll<HTMLElement>("a, button, input")].filter(({ offsetWidth }) => offsetWidth > 0);
 }

@@ -97,10 +97,8 @@ export class Selection {
   update(shown: readonly Entry[], companions: ReadonlyMap<string, readonly Entry[]>): void {
     this.#companions = companions;
     this.#shown = shown;
-    // Updates the selected entries, as replaced files have new sizes.
-    for (const entry of shown) {
-      if (this.#picked.has(entry.name)) this.#picked.set(entry.name, entry);
-    }
+    // Replaced files have new sizes, and another device may have removed a folder.
+    this.#picked = new Map(shown.filter(({ name }) => this.has(name)).map((entry) => [entry.name, entry]));
     this.#show();
   }
 

@@ -4,7 +4,8 @@ import { type Answer, call, takeLinkNews } from "../command.ts";
 import { onPress } from "../controls/presses.ts";
 import { ask } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
-import { element } from "../shared/element.ts";
+import { followChanges } from "../changes.ts";
+import { element, replaceContent } from "../shared/element.ts";
 import { keepAnswer } from "./logout.ts";
 
 const headings: Readonly<Record<AccessRow["kind"], string>> = {
@@ -60,6 +61,8 @@ export async function showAccess(): Promise<void> {
     element("div", { class: "head" }, element("h2", { id: "access-title" }, "Who has access"), close),
     ...[result, list],
   );
+  let [requests, shown] = [0, ""];
+  followChanges(["share", "past"], showList, dialog);
   close.addEventListener("click", () => dialog.close());
   dialog.addEventListener("close", () => dialog.remove());
 
@@ -79,7 +82,10 @@ export async function showAccess(): Promise<void> {
   }
 
   async function showList(): Promise<void> {
+    const request = ++requests;
     const found = await readJson("access.json");
+    // The same list is not rendered again, so that no click is lost.
+    if (request < requests || shown === (shown = `${JSON.stringify(found)}`)) return;
     if (found === undefined) return list.replaceChildren(element("p", {}, "The server did not send the list."));
     const sections = Object.entries(headings).flatMap(([kind, heading]) => {
       const items = found.rows.filter((row) => row.kind === kind).map((row) => itemOf(row, end));
@@ -88,7 +94,8 @@ export async function showAccess(): Promise<void> {
       return items.length === 0 ? [] : [element("h3", {}, heading), rows];
     });
     const limits = found.limits.map((limit) => element("li", {}, withCode(limit)));
-    list.replaceChildren(
+    replaceContent(
+      list,
       ...sections,
       element("h3", {}, "This list cannot show"),
       element("ul", { class: "limits small soft" }, ...limits),

@@ -20,6 +20,11 @@ export const link: PageLink | undefined = JSON.parse(
   globalThis.document?.querySelector<HTMLMetaElement>("[name=ring-link]")?.content ?? "null",
 ) ?? undefined;
 
+/** The rights of a link or a key, until the server has sent its status. */
+export const firstStatus: OwnStatus | undefined = link?.status ?? JSON.parse(
+  globalThis.document?.querySelector<HTMLMetaElement>("[name=ring-key]")?.content ?? "null",
+) ?? undefined;
+
 /**
  * The parameters that make a request one of this link, whatever logins the browser has. They have the ticket only if no
  * cookie can: people pass on the address of a picture, and do not mean the whole album.

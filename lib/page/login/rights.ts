@@ -6,7 +6,7 @@ import { find, setText } from "../shared/element.ts";
 import { readJson } from "../read_json.ts";
 import { fileRoute, photoRoute, readRoute } from "../route.ts";
 import type { Ring } from "../servers/ring.ts";
-import { link } from "./link.ts";
+import { firstStatus, link } from "./link.ts";
 
 /** How long a link may seem to have ended while it follows its folder, in milliseconds. */
 const movingMs = 1000;
@@ -19,6 +19,12 @@ export function enterLink(): void {
   const { part, rest } = readRoute();
   go(part === "files" && rest.startsWith(place) ? location.hash : fileRoute(name ? place : folderAbove(place)));
   if (!name) go(photoRoute(place));
+}
+
+/** Whether the address of the page is outside the folder of its link, as after a click on the logo. */
+export function isOutsideLink(): boolean {
+  const { part, rest } = readRoute();
+  return link !== undefined && (part !== "files" || !rest.startsWith(link.place.replace(/[^/]+$/, "")));
 }
 
 /** The file or the folder that the link of this user opens. */
@@ -68,13 +74,13 @@ async function hasLinkEnded(): Promise<boolean> {
 }
 
 /** Whether this user can change a file or a folder, at least after a login. */
-export function mayChange({ rights }: OwnStatus | undefined = link?.status ?? {}, name: string = ""): boolean {
+export function mayChange({ rights }: OwnStatus | undefined = firstStatus ?? {}, name: string = ""): boolean {
   return rights === undefined || rights.write.some((own) => name.startsWith(own));
 }
 
 /** Shows the controls for a folder that this user can use. */
 export function showRights(
-  { status = link?.status, hasSecret, hasLogin }: Ring,
+  { status = firstStatus, hasSecret, hasLogin }: Ring,
   { folder, access, isEmpty }: { folder: string; access: string; isEmpty: boolean },
 ): void {
   const { rights, needsLogin, site } = status ?? {};

@@ -6,7 +6,7 @@
  * skipped.
  */
 import { reasonIn } from "../command.ts";
-import { element, find, replaceContent, setAttributes, setText } from "../shared/element.ts";
+import { element, replaceContent, setAttributes, setText } from "../shared/element.ts";
 import { icon } from "../controls/icon.ts";
 import { onPress } from "../controls/presses.ts";
 import { isVideo } from "../../albums/file_kind.ts";
@@ -131,8 +131,6 @@ export class Viewer {
     history.scrollRestoration = "manual";
     this.#hasEntry = readRoute().photo === "";
     if (this.#hasEntry) history.pushState(null, "");
-    // Everything outside a modal dialog is covered, and hidden from screen readers.
-    this.#dialog.append(find("toast", HTMLElement), find("announcer", HTMLElement));
     this.#dialog.showModal();
     this.#show();
     return true;
@@ -161,8 +159,6 @@ export class Viewer {
     this.#addressPause = undefined;
     this.#dialog.close();
     this.#put();
-    find("selection", HTMLElement).after(find("toast", HTMLElement));
-    document.body.append(find("announcer", HTMLElement));
     this.#actions.onClose(this.#file.name);
   }
 

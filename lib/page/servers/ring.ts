@@ -3,6 +3,8 @@
  * of events from each server.
  */
 import type { OwnStatus } from "../../protocol/http_replies.ts";
+import type { Move } from "../../protocol/records/facts.ts";
+import { reportChange } from "../changes.ts";
 import type { Hop } from "../shared/travel.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { isHidden, isLive, type Member, mergeLists } from "../../status/members.ts";
@@ -58,8 +60,8 @@ interface RingHandlers {
   onFile: (id: string, change: FileChange) => void;
   /** A file was locked or unlocked. */
   onLock: () => void;
-  /** A link or a key was made, moved or ended. */
-  onShare: () => void;
+  /** A folder was renamed or moved. */
+  onMove: (move: Move) => void;
   /** The stream of the server that the page came from was opened or has ended. */
   onOwn: (isHeard: boolean) => void;
   /** A request for the health has ended. */
@@ -262,10 +264,13 @@ export class Ring {
         return this.#handleFile(id, data);
       case "lock":
         return this.#handlers.onLock();
-      case "share":
-        return web === home ? this.#handlers.onShare() : undefined;
+      case "move":
+        return web === home ? this.#handlers.onMove(data) : undefined;
       case "check":
         this.#answers.set(data.to, [data.milliseconds, ...this.#answers.get(data.to) ?? []].slice(0, answersMax));
+        return;
+      default:
+        if (web === home) reportChange(type);
     }
   }
 
@@ -367,8 +372,11 @@ export class Ring {
   /**
    * Requests the status, which has a new ticket. If the server does not answer, keeps the old status, as its ticket may
    * still be valid. Concurrent calls share one request.
+   *
+   * @param options `isFresh` after a change, which the answer to an earlier request may lack
    */
-  loadStatus(): Promise<void> {
+  loadStatus({ isFresh = false } = {}): Promise<void> {
+    if (isFresh && this.#loading) return this.#loading.then(() => this.loadStatus());
     const loggedOut = link ? undefined : { ...this.status, needsLogin: true };
     return this.#loading ??= readJson("status.json", {}, { ifLoggedOut: loggedOut }).then((status = this.status) => {
       this.#loading = undefined;

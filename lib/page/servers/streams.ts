@@ -5,6 +5,8 @@
  * Over HTTP/1.1, a browser has only six connections to a server for all its tabs, and each stream occupies one. So a
  * hidden tab closes its streams as soon as another tab opens them. One tab may keep them, for notifications.
  */
+import { type Topic, topics } from "../../protocol/page_topics.ts";
+import type { Move } from "../../protocol/records/facts.ts";
 import type { Member } from "../../status/members.ts";
 import { home, ringUrl } from "../addresses.ts";
 import type { Hop } from "../shared/travel.ts";
@@ -29,13 +31,14 @@ const hiddenMs = 30_000;
 /** The most streams that are open at the same time. */
 const streamsMax = 64;
 
-const types = ["list", "hop", "file", "lock", "share", "check", "numbers"] as const;
+const types = ["list", "hop", "file", "lock", "move", "check", "numbers", ...topics] as const;
 
 export type ServerEvent =
   | { type: "list"; data: { members: readonly Member[] } }
   | { type: "hop"; data: Hop }
   | { type: "file"; data: FileChange }
-  | { type: "lock" | "share"; data: unknown }
+  | { type: "lock" | Topic; data: unknown }
+  | { type: "move"; data: Move }
   | { type: "check"; data: { to: string; milliseconds: number } }
   | { type: "numbers"; data: Numbers };
 
