@@ -37,7 +37,7 @@ export interface Replies {
   "access.json": AccessList;
   "audiences.json": { audiences: readonly PlaceAudience[] };
   "protected.json": Maybe<{ largest: { place: string; bytes: number; areDeleted: boolean; upTo: string } }>;
-  "deleted.json": Part<Record<"files" | "others", readonly Deleted[]>> & Maybe<{ earlier: string }>;
+  "deleted.json": Part<Record<"files" | "others" | "folders", readonly Deleted[]>> & Maybe<{ earlier: string }>;
   "empty": Part<{ purged: number; skipped: readonly string[] }>;
   "end-login": { id: string };
   "extend": { name: string; until: number | undefined };
@@ -73,7 +73,7 @@ export interface Replies {
   "undo": Part<Undone>;
   "unshare": { name: string };
   "versions.json": { name: string; keptFrom: string; versions: readonly Version[] };
-  "zip": { selection: string | null; files: number; refused: number; bytes: number };
+  "zip": { selection: string | null; files: number; folders: number; refused: number; bytes: number };
 }
 
 /** A verdict, with the numbers of its files. */
@@ -138,7 +138,7 @@ export type Version =
     Content & Record<"id" | "name" | "movedFrom" | "movedTo" | "modified", string> & { deleted: true }
   >;
 
-/** A deleted file. `deletion` is the stamp of its tombstone, and `id` the command that has deleted it. */
+/** A deleted file or empty folder. `deletion` is the stamp of its tombstone, and `id` the command that has deleted it. */
 type Deleted =
   & Omit<Origin, "command">
   & Pick<DeletedFile, "onlyByName" | "folder">

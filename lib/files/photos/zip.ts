@@ -14,7 +14,7 @@ import { Buffer } from "node:buffer";
 import type { BodyRange } from "../../storage/store.ts";
 import { Turns } from "../../runtime/turn.ts";
 
-/** A file in an archive. */
+/** A file in an archive; or an empty folder, whose name ends with a slash. */
 export interface ZipEntry {
   readonly name: string;
   /** Bytes. */
@@ -50,7 +50,10 @@ const flags = 1 << 3 | 1 << 11;
 
 /** Made on Unix, with version 4.5 of the format; a file that its owner may write and everybody may read. */
 const madeBy = 3 << 8 | 45;
-const attributes = 0o100644 * 2 ** 16;
+const fileAttributes = 0o100644 * 2 ** 16;
+
+/** The same for a folder, with the flag that MS-DOS has for one. */
+const folderAttributes = 0o40755 * 2 ** 16 + 0x10;
 
 /** Small parts are collected until they have this many bytes. */
 const collectedBytes = 32 * 1024;
@@ -161,7 +164,7 @@ function encodeDescriptor({ size }: Positioned, crc: number): Uint8Array {
 }
 
 function encodeRecord(entry: Positioned, { crc, zone }: { crc: number; zone: string }): Uint8Array {
-  const wide = wideInRecord(entry);
+  const [wide, attributes] = [wideInRecord(entry), entry.name.endsWith("/") ? folderAttributes : fileAttributes];
   const fields = encode([
     ...[[0x02014b50, 4], [madeBy, 2], ...commonFields(entry, { crc, zone, wide })] as const,
     // No comment, the first disk, and no internal attributes.
