@@ -15,6 +15,7 @@ export type Planned = { readonly undo: string; readonly lost?: true; readonly ag
   readonly partial?: true;
   readonly withLogs?: true;
   readonly follows?: true;
+  readonly withFolders?: true;
 };
 
 /** How long to look for files that an undo could not bring back, in milliseconds. */

@@ -81,7 +81,12 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   {
     do: "emptyFolders",
     hasSite: true,
-    events: [["make", "page", 0, 2], ["rename", "cli", 0, 3], ["undo", "page", 0, 0]],
+    events: [["make", "page", 0, 2], ["rename", "cli", 0, 3], ["undo", "page", 0, 0], ["undelete", "cli", 0, 0], [
+      "restore",
+      "dav",
+      0,
+      0,
+    ], ["overtake", "page", 0, 0]],
   },
   { do: "nights", nights: [{ keep: 1 }, { cleansUp: true }] },
   { do: "lackingBackup", bytesMax: 30, deleted: "bbb/y.txt", keeps: true, events: ["restart", "forget", "gc"] },

@@ -3,7 +3,7 @@ import type { RingClient } from "../../client/client.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { keepMovedFiles, shownSteps } from "../../files/versions/past_steps.ts";
 import { optional } from "../../protocol/field.ts";
-import { isMarker } from "../../protocol/internal_files/marker.ts";
+import { isMarker, markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { emptyMirrorList, type ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isCommandIdStart } from "../../protocol/records/command_id.ts";
@@ -11,6 +11,7 @@ import { isFolderName, isHeadersFile, quotePath, quoteText } from "../../protoco
 import { logsOf } from "../../protocol/records/sqlite_files.ts";
 import type { PlanAnswer, PlannedStep, Verdict } from "../../protocol/requests.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
+import { stampMillis } from "../../ring/stamp.ts";
 import { countText, numberText, sizeText } from "../../runtime/counts.ts";
 import { describeGains } from "../../protocol/gain_sentences.ts";
 import { nameMirror } from "../../status/mirrors.ts";
@@ -253,7 +254,7 @@ export async function restoreFiles(
     const purpose = `restore ${name} as of ${formatTime(time)}`;
     const { steps } = await readPlan(
       client,
-      { prefix, at: time, partial: true, withLogs: true, follows: true },
+      { prefix, at: time, partial: true, withLogs: true, follows: true, withFolders: true },
       purpose,
     );
     if (typeof at === "string" && await bringsBackMore(client, { prefix, at: timeBeforeId(at), steps })) {
@@ -261,7 +262,12 @@ export async function restoreFiles(
     }
     const named = steps.filter(({ item }) => isFolderName(name) || !logsOf(name).includes(item));
     if (named.every(({ to, lost }) => to === undefined && !lost)) {
-      await assertExisted(client, { name, prefix, time, deletions: named.length });
+      await assertExisted(client, {
+        name,
+        prefix,
+        time,
+        deletions: named.filter(({ item }) => !isMarker(item)).length,
+      });
     }
     const { mirrors } = status === undefined ? emptyMirrorList : await readMirrorList(client, status);
     return { steps, time, status, mirrors };
@@ -373,6 +379,7 @@ async function assertExisted(
     if (!isFolderName(name) && file.name !== prefix) break;
     if (++count > deletions) return;
   }
+  if (prefix !== "" && isFolderName(name) && await hasOlderMarker(client, { folder: prefix, time })) return;
   const earlier = await findEarlierFolder(client, name, { since: time });
   if (earlier !== undefined) {
     const way = `ring restore ${shellWord(earlier)} --at ${new Date(time).toISOString()}`;
@@ -385,6 +392,17 @@ async function assertExisted(
     : `it did not exist on ${formatTime(time)}${hint}`;
   const error = new RingError("notFound", `Cannot restore ${quoteText(name)}: ${reason}`);
   throw await withWhereabouts(client, { name, error });
+}
+
+/** Whether a folder, or one in it, has had its marker since a time. */
+async function hasOlderMarker(
+  client: RingClient,
+  { folder, time }: { folder: string; time: number },
+): Promise<boolean> {
+  for await (const { name, stamp } of client.list(markerNameOf(folder))) {
+    if (placeOf(name)?.startsWith(folder) && stampMillis(stamp) <= time) return true;
+  }
+  return false;
 }
 
 /** Whether there is a folder of this name, or was one at that time. */

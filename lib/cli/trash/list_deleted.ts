@@ -1,5 +1,6 @@
 /** `ring list --deleted`: lists the files that can come back (`lib/files/trash/trash.ts`). */
 import { optional } from "../../protocol/field.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { DeletedFile } from "../../protocol/requests.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -25,26 +26,32 @@ export async function listDeleted(
     prefix: await findPlace(client, given),
     since: at === undefined ? undefined : await resolveTime(client, at, { retry }),
   }));
-  const { files, others } = await readTrash(context, { command: "list", prefix, ...optional("since", since) });
+  const { files, others, folders } = await readTrash(context, { command: "list", prefix, ...optional("since", since) });
   const rows = [
     ...files.map((file) => [...describe(file), file.record.name]),
+    ...folders.map((folder) => ["empty", ...describe(folder).slice(1), placeOf(folder.record.name) ?? ""]),
     ...others.map((file) => [...describe(file), `${file.record.name} (name used again: ${downloadCommand(file)})`]),
   ];
   for (const line of columns(rows)) context.print(line);
-  if (files.length > 0) {
+  if (files.length + folders.length > 0) {
     const bytes = files.reduce((sum, { record }) => sum + record.size, 0);
     const { secret } = await context.connectOptions();
     const time = since === undefined ? "" : ` --at ${new Date(since).toISOString()}`;
     const way = secret?.user === undefined ? `ring restore ${shellWord(prefix || "/")} --deleted${time}` : wayOfKeys;
     const [free, all] = others.length === 0 ? ["", "all"] : [" whose name is not in use", "those"];
-    context.remark(`${countText(files.length, "deleted file")}${free}, ${sizeText(bytes)}; to get ${all} back: ${way}`);
+    const counts = [
+      ...files.length > 0 ? [`${countText(files.length, "deleted file")}${free}, ${sizeText(bytes)}`] : [],
+      ...folders.length > 0 ? [countText(folders.length, "empty folder")] : [],
+    ];
+    context.remark(`${counts.join(", and ")}; to get ${all} back: ${way}`);
   } else if (others.length === 0) {
     const earlier = await context.ask((client) => findEarlierFolder(client, prefix));
     const time = since === undefined ? "" : ` since ${formatTime(since)}`;
     const hint = earlier === undefined ? "" : `. Those from before its rename are under the old name, ${earlier}`;
     context.remark(`There are no deleted files ${prefix === "" ? "in the ring" : `at ${prefix}`}${time}${hint}`);
   }
-  return { json: { prefix, files: files.map(deletedJson), others: others.map(deletedJson) } };
+  const json = { prefix, files: files.map(deletedJson), others: others.map(deletedJson) };
+  return { json: { ...json, ...(folders.length > 0 && { folders: folders.map(deletedJson) }) } };
 }
 
 /** A deleted file for `--json`. `written` is its time for `ring get --at`. */
@@ -53,7 +60,18 @@ export function deletedJson(
 ): JsonFields {
   const { command: id, ...origin } = originOf(deletion);
   const [written, deleted] = [stamp, deletion.stamp].map((stamp) => new Date(stampMillis(stamp)));
-  return { name, size, sha256, contentType, stamp, written, deleted, until: new Date(until), id, ...origin };
+  return {
+    name: placeOf(name) ?? name,
+    size,
+    sha256,
+    contentType,
+    stamp,
+    written,
+    deleted,
+    until: new Date(until),
+    id,
+    ...origin,
+  };
 }
 
 function describe({ record, deletion, until }: DeletedFile): readonly string[] {

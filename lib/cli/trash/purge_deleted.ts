@@ -2,6 +2,7 @@
 import type { EmptyOptions } from "../../client/trash.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isFolderName } from "../../protocol/records/name.ts";
 import { type PurgedName, sizesOfPurged } from "../../protocol/wire/trash_messages.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
@@ -21,11 +22,11 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
   let result = await emptyAll(context, { prefix, totalFiles: Infinity });
   const { others } = await readTrash(context, { command: "purge", prefix });
   // Files that are deleted during the question stay in the trash.
-  const upTo = result.purged.map(({ stamp }) => stamp).sort().at(-1);
+  const upTo = [...result.purged, ...result.folders].map(({ stamp }) => stamp).sort().at(-1);
   if (upTo !== undefined && !dryRun) {
     const names = result.purged.filter(({ isEarlier }) => !isEarlier).map(({ name }) => name);
     const count = result.purged.flatMap(sizesOfPurged).length;
-    if (!yes && (prefix === "" || prefix.endsWith("/") || count > names.length)) {
+    if (!yes && count > 0 && (prefix === "" || prefix.endsWith("/") || count > names.length)) {
       confirmDeletion(`${countDeleted(count)}${namesText(names)} with all older versions, permanently`, "purged");
     }
     result = await emptyAll(context, { prefix, upTo, totalFiles: result.purged.length });
@@ -38,6 +39,7 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
       `${dryRun ? "would purge" : "purged"} ${name}${isEarlier ? ", an earlier name" : ` ${sizeText(size)}`}${more}`,
     );
   }
+  for (const { name } of result.folders) context.print(`${dryRun ? "would purge" : "purged"} ${placeOf(name)}`);
   const sizes = purged.flatMap(sizesOfPurged);
   const bytes = sizes.reduce((sum, size) => sum + size, 0);
   context.print(`${countDeleted(sizes.length)} ${dryRun ? "to purge" : "purged"}, ${sizeText(bytes)}`);
@@ -93,7 +95,8 @@ function countDeleted(count: number): string {
 async function emptyAll(
   context: CommandContext,
   { totalFiles, ...options }: EmptyOptions & { readonly totalFiles: number },
-): Promise<{ readonly purged: readonly PurgedName[]; readonly skipped: readonly string[] }> {
+): Promise<Readonly<Record<"purged" | "folders", readonly PurgedName[]>> & { readonly skipped: readonly string[] }> {
+  const folders: PurgedName[] = [];
   const [purged, skipped] = [new Map<string, PurgedName>(), new Set<string>()];
   const progress = context.progress(options.upTo === undefined ? "find" : "purge", { totalBytes: 0, totalFiles });
   await context.askPast(async (client) => {
@@ -103,9 +106,10 @@ async function emptyAll(
         throw new RingError("failed", "Cannot purge older versions: upgrade the server first");
       }
       for (const file of page.purged) assertFewEnough(purged.set(file.name, file).size);
+      for (const folder of page.folders ?? []) assertFewEnough(folders.push(folder));
       for (const name of page.skipped) assertFewEnough(skipped.add(name).size);
       progress.add(0, page.purged.length);
     }
   }).finally(() => progress.end());
-  return { purged: [...purged.values()], skipped: [...skipped.difference(purged)] };
+  return { purged: [...purged.values()], folders, skipped: [...skipped.difference(purged)] };
 }

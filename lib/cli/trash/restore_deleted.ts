@@ -35,7 +35,8 @@ export async function restoreDeleted(
     time: since === undefined ? undefined : await resolveTime(client, since, { retry }),
     status: await client.status(),
   }));
-  const { files, others } = await readTrash(context, { command: "restore", prefix, ...optional("since", time) });
+  const trash = await readTrash(context, { command: "restore", prefix, ...optional("since", time) });
+  const [files, { others }] = [[...trash.files, ...trash.folders], trash];
   nameOthers(context, { prefix, others });
   if (files.length === 0 && others.length > 0) {
     throw new RingError(

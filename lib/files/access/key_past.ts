@@ -2,14 +2,15 @@
  * The past as a key or a link sees it: nothing that was deleted, moved away or replaced before it was made
  * (`Key.pastFrom`). The web server and the ring's port both pass their answers through these functions.
  */
+import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import type { DeletedAnswer, DeletedFile, LogAnswer, VersionsAnswer } from "../../protocol/requests.ts";
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { compareName } from "../../storage/store_rules.ts";
 import { thinnedTo } from "../../storage/versions/version_rules.ts";
 import type { StandIn } from "../backend.ts";
 import type { Past } from "../past.ts";
+import { cursorAfter } from "../trash_order.ts";
 import type { Key } from "./key.ts";
 
 /**
@@ -62,14 +63,16 @@ export async function trashPageFor(
   key: Key,
   { after, read }: { readonly after: string; readonly read: (after: string) => Promise<DeletedAnswer> },
 ): Promise<DeletedAnswer> {
-  const isShown = ({ deletion }: DeletedFile) => deletion.stamp >= key.pastFrom(deletion.name);
+  const isShown = ({ deletion }: DeletedFile) => deletion.stamp >= key.pastFrom(placeOf(deletion.name) ?? "");
   for (let start = after;;) {
     const page = await read(start);
     const [files, others] = [page.files.filter(isShown), page.others?.filter(isShown) ?? []];
-    const answer = { type: page.type, status: page.status, files, ...(others.length > 0 && { others }) };
+    const folders = page.folders?.filter(isShown) ?? [];
+    const lists = { files, ...(others.length > 0 && { others }), ...(folders.length > 0 && { folders }) };
+    const answer = { type: page.type, status: page.status, ...lists };
     if (page.next === undefined) return answer;
     // The page may end at the name of a hidden file.
-    const next = [...files, ...others].map(({ record }) => record.name).sort(compareName).at(-1);
+    const next = cursorAfter([...files, ...others, ...folders]);
     if (next !== undefined) return { ...answer, next };
     start = page.next;
   }

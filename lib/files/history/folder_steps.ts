@@ -1,12 +1,12 @@
 /**
- * Empty folders in the log and in an undo. Their markers have versions, as files do.
+ * Empty folders in the log, in an undo and in a restore. Their markers have versions, as files do.
  *
- * A marker also has the permission of its folder, but an undo changes only whether the folder exists:
+ * A marker also has the permission of its folder, but an undo or a restore changes only whether the folder exists:
  *
  * 1. The log has no write that sets a permission (`isLogged`), and an undo leaves a marker that has had one since.
  * 2. The step of an undo is no request for a permission. So a private folder stays private, as after any deletion.
  */
-import { setsPermission } from "../../protocol/internal_files/marker.ts";
+import { markerNameOf, setsPermission } from "../../protocol/internal_files/marker.ts";
 import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { undoneBy } from "../../protocol/records/command_kind.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
@@ -14,9 +14,12 @@ import { foldersOf } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { PlannedStep } from "../../protocol/requests.ts";
 import { emptySha256, type FileRecord, pageRecordsMax } from "../../ring/file_record.ts";
+import { stampMillis } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { ScanOptions } from "../../storage/store.ts";
-import { factsToRestore } from "../versions/past_steps.ts";
+import { exists, findFollower, folderMoveOf, readInside } from "../versions/past_folders.ts";
+import { factsToRestore, fileAt, recordAt, stepTo } from "../versions/past_steps.ts";
+import { readRecords } from "../versions/versions.ts";
 import type { HistorySource } from "./history_source.ts";
 
 /**
@@ -63,6 +66,57 @@ export async function undoFolderStep(
 }
 
 /**
+ * Yields the steps that take back the empty folders which have followed a mirror's move. `moved` is the tombstone of one
+ * of its files.
+ */
+export async function* undoFollowers(source: HistorySource, moved: FileRecord): AsyncGenerator<PlannedStep> {
+  const [{ history }, { command: undoes }, move] = [source, originOf(moved), folderMoveOf(moved)];
+  if (move === undefined) return;
+  for await (const [last, before] of readMarkers(source, { folder: move.from, after: "" })) {
+    const follower = last && findFollower(history, { folder: placeOf(last.name) ?? "", moved });
+    const since = follower ? history.versions(follower.name).filter(({ stamp }) => stamp >= follower.stamp) : [];
+    const [current] = since;
+    if (!exists(current) || since.some(setsPermission)) continue;
+    yield* [stepTo(before, last, undoes) ?? [], stepTo(undefined, current, undoes) ?? []].flat();
+  }
+}
+
+/**
+ * The step that brings a folder back to a time: it makes a folder that was empty then, or removes one that did not exist.
+ * `records` are those of its marker, the newest first.
+ */
+export function restoreFolderStep(
+  source: HistorySource,
+  { records, at }: { readonly records: readonly FileRecord[]; readonly at: number },
+): PlannedStep | undefined {
+  const [[now], then] = [records, source.read((store) => fileAt(store, records, at))];
+  if (now === undefined || then === "forgotten") return undefined;
+  const before = then === "missing" ? undefined : then;
+  if (exists(before) === exists(now) || !isUndoable(source, { marker: now, before })) return undefined;
+  if (records.some((record) => stampMillis(record.stamp) > at && setsPermission(record))) return undefined;
+  const inside = readInside(source.history, placeOf(now.name) ?? "");
+  return inside.some((records) => exists(recordAt(records, at))) ? undefined : stepTo(before, now);
+}
+
+/** Yields the records of the marker of a folder, and of each marker in it. `after` is empty, or the name of a marker. */
+export async function* readMarkers(
+  { history, read }: HistorySource,
+  { folder, after }: { readonly folder: string; readonly after: string },
+): AsyncGenerator<readonly FileRecord[]> {
+  if (folder !== "" && after === "") yield history.versions(markerNameOf(folder));
+  const [prefix, turns] = [internalNames.markers + folder, new Turns()];
+  for (let start: string | undefined = after; start !== undefined;) {
+    const query: { prefix: string; after: string } = { prefix, after: start };
+    const { files, next } = read((store) => readRecords(store, query));
+    for (const records of files.values()) {
+      yield records;
+      await turns.share();
+    }
+    start = next;
+  }
+}
+
+/**
  * Whether a write has added or deleted a marker. The version `before` it may be missing. The files of a folder
  * in a bucket have no versions, so the folder must not come back without them.
  */
@@ -89,8 +143,4 @@ async function hasInside(
     }
   }
   return false;
-}
-
-function exists(record: FileRecord | undefined): boolean {
-  return record !== undefined && record.deleted !== true;
 }

@@ -1,14 +1,17 @@
 /**
  * Records the moves of a change in its lines (`lib/protocol/records/move.ts`). Equal contents alone are never a move.
+ * The markers of folders move as files do.
  */
+import { isMarker } from "../../protocol/internal_files/marker.ts";
 import { factOf, factsBytesMax, type Move, withFacts } from "../../protocol/records/facts.ts";
 import { moveBetween, movedTo } from "../../protocol/records/move.ts";
-import { isInternalFile, isLongerThan } from "../../protocol/records/name.ts";
+import { isLongerThan } from "../../protocol/records/name.ts";
 import { isMirrorCommand } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
+import { hasVersions } from "../../storage/versions/version_rules.ts";
 import { sourcesOf } from "../access/write_intent.ts";
 import type { FileChange } from "../backend.ts";
 import { currentRequester } from "../client_changes.ts";
@@ -27,7 +30,7 @@ export async function findMoves(lines: readonly FileChange[], look: Look): Promi
   /** The old names by the new ones, where a deletion has the fact already. */
   const stated = new Map<string, string>();
   await forEachInTurns(lines, (line) => {
-    if (line.sha256 !== undefined || isInternalFile(line.name)) return;
+    if (line.sha256 !== undefined || !hasVersions(line.name)) return;
     deletions.set(line.name, line);
     const to = movedTo({ name: line.name, more: line.more ?? "", deleted: true });
     if (to !== undefined) stated.set(to, line.name);
@@ -39,7 +42,7 @@ export async function findMoves(lines: readonly FileChange[], look: Look): Promi
   let last: Move | undefined;
   await forEachInTurns(lines.entries(), ([index, line]) => {
     const { name: to, sha256, size } = line;
-    if (sha256 === undefined || isInternalFile(to) || (size === 0 && skipsEmpty)) return;
+    if (sha256 === undefined || !hasVersions(to) || (size === 0 && skipsEmpty)) return;
     const isRestore = factOf(line, "restores") !== undefined;
     const from = isRestore ? lastNameOf(to, look) : stated.get(to) ?? sourcesOf(lines, index)[0]?.name ?? "";
     const deletion = deletions.get(from);
@@ -48,7 +51,7 @@ export async function findMoves(lines: readonly FileChange[], look: Look): Promi
     const depth = isRestore
       ? depthOfTarget(look(to))
       : depths.getOrInsertComputed(deletion.more, () => factOf(deletion, "removes"));
-    const move = moveBetween({ from, to }, depth);
+    const move = isMarker(to) ? { from, to } : moveBetween({ from, to }, depth);
     if (last?.from !== move.from || last.to !== move.to) last = move;
     moves.set(from, last).set(to, last);
   });

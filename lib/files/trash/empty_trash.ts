@@ -4,18 +4,20 @@
  * It writes only marks, and each names the tombstone before which it purges. So a file that appears meanwhile stays,
  * and gets versions like any other.
  */
+import { isMarker } from "../../protocol/internal_files/marker.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
 import type { DeletedFile, EmptyAnswer, EmptyRequest, ErrorAnswer, PurgedName } from "../../protocol/requests.ts";
-import { nameBytesMax, pageOf, purgedFolder } from "../../ring/file_record.ts";
+import { nameBytesMax, purgedFolder } from "../../ring/file_record.ts";
 import { type Stamp, stampLast } from "../../ring/stamp.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { Files } from "../backend.ts";
 import { forEachFile } from "../change.ts";
 import { nameForms } from "../file_request.ts";
+import { positionOf } from "../trash_order.ts";
 import { earlierVersions, holdsLivePast } from "../versions/earlier_names.ts";
 import { markPurged } from "../versions/version_requests.ts";
 import type { Versions } from "../versions/versions.ts";
-import type { Trash } from "./trash.ts";
+import { pageByPosition, type Trash } from "./trash.ts";
 
 /** The purge of one name, with its logs and earlier names. These come first, as only the file leads to them. */
 interface Purge {
@@ -39,12 +41,17 @@ export async function emptyTrash(
   const planned: Purge[] = [];
   const turns = new Turns();
   for (const name of page.names) {
+    if (isMarker(name)) {
+      if (!request.older) planned.push(planFolder(backend.past, { ...request, name }));
+      await turns.share();
+      continue;
+    }
     const purge = await (request.older ? planOlder : planPurge)(backend.past, { ...request, name });
     const withAll = (one: PurgedName) => request.older ? one : withOthers(backend.past, one);
     planned.push({ ...purge, purged: await Promise.all(purge.purged.map(withAll)) });
     await turns.share();
   }
-  const purges = pageOf(planned);
+  const purges = pageByPosition(planned);
   let failure: ErrorAnswer | undefined;
   await forEachFile(request.upTo === undefined ? [] : purges, async ({ purged }) => {
     for (const { name, stamp } of purged) {
@@ -57,15 +64,27 @@ export async function emptyTrash(
       if (status >= 400) failure = { type: "ERROR", status, error };
     }
   });
-  const next = purges.length < planned.length ? purges.at(-1)?.name : page.next;
+  const next = purges.length < planned.length ? positionOf(purges.at(-1)?.name ?? "") : page.next;
+  const { files = [], folders } = Object.groupBy(
+    purges.flatMap(({ purged }) => purged),
+    ({ name }) => isMarker(name) ? "folders" : "files",
+  );
   return failure ?? {
     type: "EMPTY",
     status: 200,
-    purged: purges.flatMap(({ purged }) => purged),
+    purged: files,
+    ...(folders && { folders }),
     skipped: purges.flatMap(({ skipped }) => skipped),
     ...(next !== undefined && { next }),
     ...(request.older && { older: true }),
   };
+}
+
+/** The purge of the marker of a deleted empty folder. Its tombstone stays, and so does its permission. */
+function planFolder({ trash }: WithTrash, { name, upTo = stampLast }: EmptyRequest & { name: string }): Purge {
+  const { stamp } = trash.findFolder(name)?.deletion ?? {};
+  const isPurged = stamp !== undefined && stamp <= upTo && !isTooLong(name);
+  return { name, purged: isPurged ? [{ name, stamp, size: 0 }] : [], skipped: [] };
 }
 
 /** The purge of all that is older than the last content of a name. `size` and `otherSizes` are those of the versions. */

@@ -4,11 +4,18 @@
  * Nothing is stored for it. It has each deleted file (`lib/storage/versions/named_files.ts`) whose last content this
  * server has. A restore brings back the last one of a free name; the **others** can be downloaded. A list reads only the
  * versions in its folder.
+ *
+ * It also has the markers of the folders that were empty when they were deleted. Other folders come back with their
+ * content.
  */
+import { isMarker, markerNameOf } from "../../protocol/internal_files/marker.ts";
+import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
+import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isRuleName } from "../../protocol/records/guest_files.ts";
-import { folderAbove, foldersAbove, isFolderName, isInternalFile } from "../../protocol/records/name.ts";
-import { isOneCommand } from "../../protocol/records/origin.ts";
+import { movedTo } from "../../protocol/records/move.ts";
+import { folderAbove, foldersAbove, foldersOf, isFolderName, isInternalFile } from "../../protocol/records/name.ts";
+import { isOneCommand, originOf } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
 import type { DeletedAnswer, DeletedFile, DeletedRequest, TrashQuery } from "../../protocol/requests.ts";
@@ -18,14 +25,30 @@ import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { compareName } from "../../storage/store_rules.ts";
 import { type NamedFile, splitIntoFiles } from "../../storage/versions/named_files.ts";
-import { nameForms, searchedForms } from "../file_request.ts";
+import { isFolder, nameForms, searchedForms } from "../file_request.ts";
 import { endOf } from "../folder.ts";
+import { positionOf } from "../trash_order.ts";
 import { isDatabase } from "../versions/past_databases.ts";
+import { exists, hasFollowed, readInside } from "../versions/past_folders.ts";
 import { hasReplaced } from "../versions/past_steps.ts";
 import type { Versions } from "../versions/versions.ts";
 
 /** The ending of a file that the web server sends in place of another one. */
 const compressedEnding = /\.(?:br|gz)$/;
+
+/** Some names that may be in the trash, in their order. `next` is present if there are more. */
+interface NamePage {
+  readonly names: readonly string[];
+  readonly next?: string;
+}
+
+/** The first items that fit into a page. It does not end between a folder and a file of one position. */
+export function pageByPosition<Item extends { readonly name: string }>(items: readonly Item[]): readonly Item[] {
+  const page = pageOf(items);
+  const [last, next] = [page.at(-1), items[page.length]];
+  const isSplit = last && next && positionOf(last.name) === positionOf(next.name);
+  return isSplit && page.length > 1 ? page.slice(0, -1) : page;
+}
 
 /** Reads the trash of one store. */
 export class Trash {
@@ -44,28 +67,36 @@ export class Trash {
     const found: { name: string; files: readonly DeletedFile[]; others: readonly DeletedFile[] }[] = [];
     const turns = new Turns();
     for (const name of page.names) {
-      const { file, others } = await this.findAll(name, since);
+      const { file, others } = isMarker(name)
+        ? { file: this.findFolder(name, since), others: [] }
+        : await this.findAll(name, since);
       const files = file === undefined ? [] : [this.#describe(file, query.prefix)];
       // The files of one name have to fit into one page.
       found.push({ name, files, others: others.length < 2 ? others : pageOf(others) });
       await turns.share();
     }
-    const shown = pageOf(found);
-    const [files, others] = [shown.flatMap(({ files }) => files), shown.flatMap(({ others }) => others)];
-    const next = shown.length < found.length ? shown.at(-1)?.name : page.next;
+    const shown = pageByPosition(found);
+    const { files = [], folders } = Object.groupBy(
+      shown.flatMap(({ files }) => files),
+      ({ record }) => isMarker(record.name) ? "folders" : "files",
+    );
+    const others = shown.flatMap(({ others }) => others);
+    const next = shown.length < found.length ? positionOf(shown.at(-1)?.name ?? "") : page.next;
     return {
       type: "DELETED",
       status: 200,
       files,
       ...(others.length > 0 && { others }),
+      ...(folders && { folders }),
       ...(next !== undefined && { next }),
     };
   }
 
   /** Adds the facts that depend on the files around a deleted one. */
   #describe(file: DeletedFile, prefix: string): DeletedFile {
-    const [{ name }, depth] = [file.record, factOf(file.deletion, "removes")];
-    const isGone = (folder: string) => depth ? depthOf(folder) >= depth : !this.#isUsed(folder);
+    const [name, depth] = [placeOf(file.record.name) ?? "", factOf(file.deletion, "removes")];
+    const isUsed = (folder: string) => isFolderName(name) ? this.#isFolder(folder) : this.#isUsed(folder);
+    const isGone = (folder: string) => depth ? depthOf(folder) >= depth : !isUsed(folder);
     const folder = foldersAbove(name).slice(depthOf(prefix)).find(isGone);
     return { ...file, ...(folder && { folder }), ...(this.#affectsOthers(name) && { onlyByName: true }) };
   }
@@ -76,10 +107,26 @@ export class Trash {
     return isUsed;
   }
 
-  /** The next names that may be in the trash, in their order. */
-  async readNames(
-    { prefix, after }: TrashQuery,
-  ): Promise<{ readonly names: readonly string[]; readonly next?: string }> {
+  /** The next names of files and markers that may be in the trash. */
+  async readNames(query: TrashQuery): Promise<NamePage> {
+    const [files, markers] = [await this.#readFileNames(query), this.#readMarkerNames(query)];
+    const [next] = [files.next ?? [], markers.next ?? []].flat().sort(compareName);
+    const names = [...markers.names, ...files.names]
+      .filter((name) => next === undefined || compareName(positionOf(name), next) <= 0)
+      .sort((a, b) => compareName(positionOf(a), positionOf(b)));
+    return { names, ...(next !== undefined && { next }) };
+  }
+
+  #readMarkerNames({ prefix, after }: TrashQuery): NamePage {
+    if (prefix !== "" && !isFolderName(prefix)) return { names: [] };
+    const query = { prefix: internalNames.markers + prefix, after: internalNames.markers + after };
+    const versions = this.#past.read((store) => store.versions({ ...query, limit: pageRecordsMax }));
+    const own = prefix !== "" && compareName(prefix.slice(0, -1), after) > 0 ? [markerNameOf(prefix)] : [];
+    const names = [...own, ...new Set(versions.map(({ name }) => name))];
+    return { names, ...(versions.length === pageRecordsMax && { next: positionOf(names.at(-1) ?? "") }) };
+  }
+
+  async #readFileNames({ prefix, after }: TrashQuery): Promise<NamePage> {
     await this.#past.whenReady();
     if (prefix !== "" && !isFolderName(prefix)) {
       const database = await this.isLog(prefix) ? databaseOf(prefix) : prefix;
@@ -100,6 +147,26 @@ export class Trash {
   /** The file of this name that a restore brings back. */
   async find(name: string, since = 0): Promise<DeletedFile | undefined> {
     return (await this.findAll(name, since)).file;
+  }
+
+  /** The deleted empty folder of a marker, if its name is free. */
+  findFolder(marker: string, since = 0): DeletedFile | undefined {
+    const [folder, records] = [placeOf(marker) ?? "", this.#past.versions(marker)];
+    const index = records.findIndex(exists);
+    const [record, deletion] = [records[index], records[index - 1]];
+    if (record === undefined || deletion === undefined || stampMillis(deletion.stamp) < since) return undefined;
+    if (movedTo(deletion) !== undefined || commandKindOf(originOf(deletion)).type === "purge") return undefined;
+    if (this.#isFolder(folder) || foldersOf(folder).some((name) => this.liveFile(name))) return undefined;
+    // A slow deletion takes the content first.
+    const wasFilled = readInside(this.#past, folder).some((records) => {
+      const last = records.find(({ stamp }) => stamp <= deletion.stamp);
+      return last !== undefined && (exists(last) || last.stamp === deletion.stamp || isOneCommand(last, deletion));
+    });
+    return wasFilled || hasFollowed(this.#past, folder) ? undefined : this.#keptCopy(record, deletion);
+  }
+
+  #isFolder(folder: string): boolean {
+    return this.#past.read((store) => isFolder({ store, underWay: [] }, folder.slice(0, -1)));
   }
 
   /** The files of a name that were deleted since a time, the newest first. A log counts only with its database. */
@@ -128,11 +195,14 @@ export class Trash {
   }
 
   #keptCopyOf({ contents: [record], end }: NamedFile): DeletedFile | undefined {
-    if (end.type !== "deleted") return undefined;
+    return end.type === "deleted" ? this.#keptCopy(record, end.tombstone) : undefined;
+  }
+
+  #keptCopy(record: FileRecord, deletion: FileRecord): DeletedFile | undefined {
     return this.#past.read((store) => {
       const ended = store.endOf(record) ?? 0;
-      const isKept = ended > store.versionsExpired && hasReplaced(store, end.tombstone, record);
-      return isKept ? { record, deletion: end.tombstone, until: Math.floor(ended + store.keepMs) } : undefined;
+      const isKept = ended > store.versionsExpired && hasReplaced(store, deletion, record);
+      return isKept ? { record, deletion, until: Math.floor(ended + store.keepMs) } : undefined;
     });
   }
 

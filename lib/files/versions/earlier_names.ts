@@ -10,6 +10,7 @@ import { stampMillis } from "../../ring/stamp.ts";
 import { type NamedFile, splitIntoFiles } from "../../storage/versions/named_files.ts";
 import { compareStamps } from "../../storage/versions/version_rules.ts";
 import type { Past, PastFile } from "../past.ts";
+import { exists } from "./past_folders.ts";
 
 /** How many moves of one file are followed. An editor may add one with each of its 100 versions. */
 export const followedMovesMax = 256;
@@ -78,6 +79,25 @@ export function followedFileAt(
     isForgotten ||= then === "forgotten";
   }
   return isForgotten ? "forgotten" : own;
+}
+
+/**
+ * Whether the file of a tombstone was moved, and later moves have taken it to a third name, where it still is. To bring
+ * it back would make a second copy.
+ */
+export function hasMovedOn(past: Pick<Past, "versions">, tombstone: FileRecord): boolean {
+  const first = movedTo(tombstone);
+  let [name, since] = [first, tombstone.stamp];
+  for (let count = 0; name !== undefined && count < followedMovesMax; count++) {
+    const later = past.versions(name).filter(({ stamp }) => stamp >= since).toReversed();
+    // A deletion that was taken back does not end the file.
+    const end = later.find((record, index) =>
+      record.deleted && (movedTo(record) !== undefined || later[index + 1]?.sha256 !== later[index - 1]?.sha256)
+    );
+    if (end === undefined) return exists(later.at(-1)) && name !== first && name !== tombstone.name;
+    [name, since] = [movedTo(end), end.stamp];
+  }
+  return false;
 }
 
 /** Whether a name has versions of a file that exists under another name. */

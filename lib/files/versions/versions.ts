@@ -56,7 +56,13 @@ export class Versions {
 }
 
 /** Reads the records and versions of the next names, without the internal files. */
-export function readFiles(
+export function readFiles(store: HistoryStore, query: { readonly prefix: string; readonly after: string }): PastFiles {
+  const { files, ...page } = readRecords(store, query);
+  return { ...page, files: new Map(files.entries().filter(([name]) => !isInternalFile(name))) };
+}
+
+/** Reads the records and versions of the next names. */
+export function readRecords(
   store: HistoryStore,
   { prefix, after }: { readonly prefix: string; readonly after: string },
 ): PastFiles {
@@ -68,7 +74,7 @@ export function readFiles(
   );
   const [next] = ends;
   const names = lists.flat().map(({ name }) => name).filter((name) =>
-    !isInternalFile(name) && (next === undefined || compareName(name, next) <= 0)
+    next === undefined || compareName(name, next) <= 0
   );
   const files = new Map<string, FileRecord[]>([...new Set(names)].sort(compareName).map((name) => [name, []]));
   for (const record of lists.flat()) files.get(record.name)?.push(record);

@@ -1,6 +1,6 @@
 /** "Deleted files": a dialog with the deleted files of a folder, which restores or purges them. */
-import type { Replies } from "../../protocol/http_replies.ts";
-import { isWithin } from "../../protocol/records/name.ts";
+import type { Replies, Undone } from "../../protocol/http_replies.ts";
+import { isFolderName, isWithin } from "../../protocol/records/name.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import { isShot } from "../../albums/file_kind.ts";
 import { groupByShot } from "../../albums/shot_files.ts";
@@ -12,7 +12,7 @@ import { ask } from "../controls/question.ts";
 import type { Ring } from "../servers/ring.ts";
 import { element, find } from "../shared/element.ts";
 import { TrashList } from "./trash_list.ts";
-import type { Deleted } from "./deleted_folders.ts";
+import { countDeleted, type Deleted } from "./deleted_folders.ts";
 
 /** The parts of the page that the trash uses. */
 interface Page {
@@ -88,9 +88,7 @@ class TrashDialog {
     const sentence = await task();
     this.#setBusy(false);
     const bytes = this.#files.reduce((sum, { size }) => sum + size, 0);
-    const totals = this.#files.length === 0
-      ? ""
-      : `${countText(this.#files.length, "deleted file")}, ${sizeText(bytes)}`;
+    const totals = this.#files.length === 0 ? "" : `${countDeleted(this.#files, "deleted file")}, ${sizeText(bytes)}`;
     const hint = this.#earlier ? `. Those from before its rename are in All files, under ${this.#earlier}` : "";
     this.#state.textContent = `${
       [sentence, totals].filter(Boolean).join(". ") || `There are no deleted files here${hint}`
@@ -115,6 +113,7 @@ class TrashDialog {
       if ("error" in answer) return `Cannot list the deleted files: ${answer.error}`;
       const page: Replies["deleted.json"] = answer.json;
       this.#files.push(...page.others.map((file) => ({ ...file, isOther: true })));
+      this.#files.push(...page.folders.filter((folder) => folder.name !== this.#folder));
       this.#state.textContent = `${countText(this.#files.push(...page.files), "file")} so far…`;
       if (name === this.#folder) this.#earlier = page.earlier;
       after = page.next;
@@ -133,7 +132,7 @@ class TrashDialog {
     const requests = this.#withCompanions(name).map((name) => ({ name, ...span }));
     const plan = await changeBack("undelete", requests.map((request) => ({ ...request, "dry-run": "" })), options);
     if ("error" in plan) return `Not restored: ${plan.error}`;
-    const [count, { opened, gains }] = [countText(plan.done.restored, "file"), plan.done];
+    const [count, { opened, gains }] = [countRestored(plan.done), plan.done];
     const text = [
       ...name === this.#folder ? ["This also brings back the files that were deleted on purpose."] : [],
       ...opened ? [`Everybody can then read ${countText(opened, "file")}.`] : [],
@@ -143,8 +142,9 @@ class TrashDialog {
     this.#state.textContent = `Restoring ${count}…`;
     const result = await changeBack("undelete", requests, options);
     if ("error" in result) return `Not restored: ${result.error}`;
-    const { restored, kept } = result.done;
-    const done = `${countText(restored, "file")} restored${kept ? `, ${kept} could not come back` : ""}`;
+    const { kept, restoredFolders = 0 } = result.done;
+    const restored = result.done.restored + restoredFolders;
+    const done = `${countRestored(result.done)} restored${kept ? `, ${kept} could not come back` : ""}`;
     if (restored > 0) this.#page.onDone({ text: done, command: result.id });
     // A database brings its logs along, and a photo its companions.
     const error = await this.#load(restored > 1 ? this.#folder : name);
@@ -174,8 +174,8 @@ class TrashDialog {
   /** Purges the files that the dialog has listed. */
   async #purge(): Promise<string> {
     const free = new Set(this.#files.flatMap(({ name, isOther }) => isOther ? [] : [name]));
-    const [name, { length }] = [this.#folder, this.#files.filter(({ name }) => free.has(name))];
-    const title = `Delete ${countText(length, "file")} for good?`;
+    const [name, listed] = [this.#folder, this.#files.filter(({ name }) => free.has(name))];
+    const title = `Delete ${countDeleted(listed)} for good?`;
     const text = "Their older versions go, too. This cannot be undone. Files that are not deleted stay.";
     if (await ask({ title, text, confirm: "Delete for good" }) === undefined) return "";
     const { headers } = beginCommand(`purge ${name || "/"} --deleted`);
@@ -183,16 +183,22 @@ class TrashDialog {
     let [count, error] = [0, ""];
     for (let after: string | undefined = ""; after !== undefined;) {
       this.#state.textContent = `${countText(count, "file")} deleted for good…`;
-      this.#progress.value = count / length;
+      this.#progress.value = count / listed.length;
       const answer: Answer<"empty"> = await call("empty", { name, after, "up-to": upTo }, { headers });
       if ("error" in answer) error = `Not emptied: ${answer.error}`;
       [count, after] = "error" in answer ? [count, undefined] : [count + answer.json.purged, answer.json.next];
     }
-    const rest = count < this.#files.length
+    const rest = count < this.#files.filter(({ name }) => !isFolderName(name)).length
       ? ". The others stay, as their names also hold older versions of another file"
       : "";
-    return await this.#load(name) || error || `${countText(count, "file")} deleted for good${rest}`;
+    return await this.#load(name) || error ||
+      `${count > 0 || rest ? `${countText(count, "file")} deleted` : "Deleted"} for good${rest}`;
   }
+}
+
+/** The server counts folders only if no file comes back. */
+function countRestored({ restored, restoredFolders }: Undone): string {
+  return restored === 0 && restoredFolders ? countText(restoredFolders, "folder") : countText(restored, "file");
 }
 
 function lastDeletion(files: readonly Deleted[]): string {

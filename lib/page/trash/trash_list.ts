@@ -1,16 +1,16 @@
 /** The list in "Deleted files": by folder and day, the newest first. */
-import { folderAbove } from "../../protocol/records/name.ts";
+import { folderAbove, isFolderName } from "../../protocol/records/name.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { daysBetween } from "../../status/units.ts";
-import { fileIcon } from "../controls/icon.ts";
+import { fileIcon, icon } from "../controls/icon.ts";
 import { lastPart } from "../files/names.ts";
 import { authorOf } from "../history/authors.ts";
 import { versionUrl } from "../history/versions.ts";
 import { Thumbnails } from "../photos/thumbnails.ts";
 import type { Ring } from "../servers/ring.ts";
 import { element } from "../shared/element.ts";
-import { type Deleted, type DeletedFolder, findDeletedFolders } from "./deleted_folders.ts";
+import { countDeleted, type Deleted, type DeletedFolder, findDeletedFolders } from "./deleted_folders.ts";
 
 /** How many folders, and how many files of a day, are shown at first; and how many more after each click. */
 const shownAtFirst = 8;
@@ -54,13 +54,15 @@ export class TrashList {
     const title = element("h3", {}, name.slice(this.#options.folder.length));
     const button = this.#restoreButton(name, { label: "Restore folder", files });
     const bytes = files.reduce((sum, { size }) => sum + size, 0);
-    const facts = [dayOf(files[0]?.deleted ?? ""), countText(files.length, "file"), sizeText(bytes)];
+    const facts = [dayOf(files[0]?.deleted ?? ""), countDeleted(files), ...bytes > 0 ? [sizeText(bytes)] : []];
+    const header = element("div", { class: "deleted-folder" }, title, button);
+    if (files[0]?.name === name) return element("li", {}, header, element("p", { class: "soft" }, facts.join(" · ")));
     const details = element("details", {}, element("summary", { class: "soft" }, facts.join(" · ")));
     const render = (file: Deleted) => this.#row(file, file.name.slice(name.length));
     const fill = () => details.append(...this.#listOf(files, { key: name, noun: "file", render }));
     details.addEventListener("toggle", fill, { once: true });
     details.open = this.#shown.has(name);
-    return element("li", {}, element("div", { class: "deleted-folder" }, title, button), details);
+    return element("li", {}, header, details);
   }
 
   #folder(folder: string, files: readonly Deleted[]): HTMLElement {
@@ -78,13 +80,14 @@ export class TrashList {
 
   #row(file: Deleted, shownName = lastPart(file.name)): HTMLElement {
     const { name, size, contentType, written, until, onlyByName, isOther } = file;
-    const picture = element("span", { class: "deleted-picture" }, fileIcon(contentType));
+    const isFolder = isFolderName(name);
+    const picture = element("span", { class: "deleted-picture" }, isFolder ? icon("folder") : fileIcon(contentType));
     if (contentType.startsWith("image/")) {
       const image = picture.appendChild(element("img", { alt: "" }));
       this.#thumbnails.show(image, { ...file, url: versionUrl(name, { written }), modified: Date.parse(written) });
     }
     const facts = [
-      sizeText(size),
+      isFolder ? "empty" : sizeText(size),
       authorOf(file, this.#options.ring),
       `stays until ${dayFormat.format(new Date(until))}`,
       onlyByName && "affects other files, so restore it by itself",
@@ -93,7 +96,9 @@ export class TrashList {
     const words = element(
       "p",
       {},
-      element("a", { href: versionUrl(name, { written }), target: "_blank", rel: "noopener" }, shownName),
+      isFolder
+        ? shownName
+        : element("a", { href: versionUrl(name, { written }), target: "_blank", rel: "noopener" }, shownName),
       element("small", { class: "soft" }, facts.filter(Boolean).join(" · ")),
     );
     const link = { href: versionUrl(name, { written }), download: lastPart(name), "aria-label": `Download ${name}` };

@@ -8,6 +8,9 @@ import { factOf, type Move } from "./facts.ts";
 
 type Named = Pick<FileRecord, "name" | "more" | "deleted">;
 
+/** How many moves into a folder are checked for its rename. */
+const checkedMovesMax = 20;
+
 /** The fact for two names. `depth` is that of the folder that moves as a whole, if the client has said so. */
 export function moveBetween({ from, to }: Move, depth = 0): Move {
   const [old, now] = [from.split("/"), to.split("/")];
@@ -28,11 +31,25 @@ export function movedFrom(record: Named): string | undefined {
   return move && record.name.startsWith(move.to) ? move.from + record.name.slice(move.to.length) : undefined;
 }
 
-/** The folder from which files were moved to `folder`, if one of these records in it shows that. */
-export function earlierNameOfFolder(folder: string, records: readonly Named[]): string | undefined {
+/**
+ * The name of a folder before its rename, if one of these records in it shows that. The tombstone at the old name says
+ * whether the whole folder has moved, or only some of its files.
+ */
+export async function earlierNameOfFolder(
+  folder: string,
+  { records, versionsOf }: {
+    readonly records: readonly FileRecord[];
+    readonly versionsOf: (name: string) => readonly FileRecord[] | Promise<readonly FileRecord[]>;
+  },
+): Promise<string | undefined> {
+  const checked = new Set<string>();
   for (const record of records) {
-    const move = record.deleted ? undefined : factOf(record, "moved");
-    if (move?.from.endsWith("/") && folder.startsWith(move.to)) return move.from + folder.slice(move.to.length);
+    const [from, move] = [movedFrom(record), factOf(record, "moved")];
+    if (from === undefined || !move?.from.endsWith("/") || !folder.startsWith(move.to)) continue;
+    if (checked.has(move.from + record.stamp)) continue;
+    if (checked.add(move.from + record.stamp).size > checkedMovesMax) break;
+    const tombstone = (await versionsOf(from)).find(({ stamp }) => stamp === record.stamp);
+    if (tombstone && factOf(tombstone, "removes")) return move.from + folder.slice(move.to.length);
   }
   return undefined;
 }

@@ -74,7 +74,7 @@ const readUndo = objectOf({
 });
 
 /** Asks which steps bring the files that start with `prefix` back to the time `at`. */
-const readRestore = objectOf({ prefix: textUpTo(nameBytesMax), at: readDate, after: textUpTo(nameBytesMax) }, {
+const readRestore = objectOf({ prefix: textUpTo(nameBytesMax), at: readDate, after: readPlanPlace }, {
   /** The client also takes a plan with files whose version of that time is `lost`. Otherwise that is refused. */
   partial: readTrue,
   /** The plan for a single SQLite database should also have the steps for its logs. */
@@ -84,6 +84,8 @@ const readRestore = objectOf({ prefix: textUpTo(nameBytesMax), at: readDate, aft
    * file whose earlier name has lost its versions.
    */
   follows: readTrue,
+  /** The plan for a folder should also make and remove empty folders. These steps come last, and are for markers. */
+  withFolders: readTrue,
 });
 
 /** The requests about the past. */

@@ -74,6 +74,8 @@ export const trashAnswers = {
   DELETED: objectOf({ status: oneOf([200]), files: listOf(readDeleted, pageRecordsMax) }, {
     /** The deleted files whose names later files have taken. They cannot be restored like `files`. */
     others: listOf(readDeleted, pageBytesMax),
+    /** The markers of the deleted empty folders. A restore brings them back like `files`. */
+    folders: listOf(readDeleted, pageRecordsMax),
     next: readPlace,
   }),
   EMPTY: objectOf({
@@ -83,6 +85,8 @@ export const trashAnswers = {
     skipped: listOf(readName, pageBytesMax),
   }, {
     next: readPlace,
+    /** The deleted empty folders that leave the trash, by their markers. */
+    folders: listOf(readPurged, pageRecordsMax),
     /** The server has understood `older`. Each `stamp` is that of the content that stays. */
     older: readTrue,
   }),

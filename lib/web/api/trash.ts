@@ -3,8 +3,10 @@
  * files.
  */
 import type { Admin } from "../../files/admin.ts";
+import { cursorAfter } from "../../files/trash_order.ts";
 import { planUndelete } from "../../files/trash/trash_steps.ts";
 import { StatusError } from "../../files/problem.ts";
+import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { earlierNameOfFolder } from "../../protocol/records/move.ts";
 import { nameError } from "../../protocol/records/name.ts";
@@ -12,7 +14,6 @@ import { originOf } from "../../protocol/records/origin.ts";
 import type { DeletedAnswer, DeletedFile, EmptyRequest, PlanAnswer } from "../../protocol/requests.ts";
 import { sizesOfPurged } from "../../protocol/wire/trash_messages.ts";
 import { isStamp, stampAt, stampLast, stampMillis } from "../../ring/stamp.ts";
-import { compareName } from "../../storage/store_rules.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 import { readText } from "../http/request.ts";
 import { type Action, type AdminAction, carryOut, onFiles } from "./actions.ts";
@@ -26,19 +27,21 @@ const exceptBytesMax = 8 * 1024 * 1024;
 
 /** Lists deleted files, by name. */
 export async function replyWithDeleted(files: PastFiles, query: URLSearchParams): Promise<Reply> {
-  const [found, others]: [DeletedFile[], DeletedFile[]] = [[], []];
+  const [found, others, folders]: [DeletedFile[], DeletedFile[], DeletedFile[]] = [[], [], []];
   let after: string | undefined = query.get("after") ?? "";
-  while (after !== undefined && found.length + others.length < listedMax) {
+  while (after !== undefined && found.length + others.length + folders.length < listedMax) {
     const page: DeletedAnswer = await readPage(files, { query, after });
     found.push(...page.files);
     others.push(...page.others ?? []);
+    folders.push(...page.folders ?? []);
     after = page.next;
   }
   // The page may have ended at a name that this client may not see.
-  const last = [found, others].map((list) => list.at(-1)?.record.name ?? "").sort(compareName).at(-1);
+  const last = cursorAfter([...found, ...others, ...folders]) ?? "";
   return jsonReply<"deleted.json">({
     files: found.map(deletedJson),
     others: others.map(deletedJson),
+    folders: folders.map(deletedJson),
     next: after && last,
     earlier: last === "" ? await findEarlierName(files, readPlace(query)) : undefined,
   });
@@ -48,7 +51,7 @@ export async function replyWithDeleted(files: PastFiles, query: URLSearchParams)
 async function findEarlierName({ backend, mayUse }: PastFiles, prefix: string): Promise<string | undefined> {
   if (!prefix.endsWith("/") || !await mayUse(prefix)) return undefined;
   const records = [...backend.past.filesAfter({ prefix, after: "" }).files.values()].flat();
-  const earlier = earlierNameOfFolder(prefix, records);
+  const earlier = await earlierNameOfFolder(prefix, { records, versionsOf: (name) => backend.past.versions(name) });
   return earlier !== undefined && await mayUse(earlier) ? earlier : undefined;
 }
 
@@ -58,7 +61,18 @@ function deletedJson({ record: { name, size, sha256, contentType, stamp }, delet
   const dateOf = (time = 0) => new Date(time).toISOString();
   const dates = { written: dateOf(written), deleted: dateOf(deleted), until: dateOf(until), deletion: deletion.stamp };
   const withFolder = factOf(deletion, "removes") ? true as const : undefined;
-  return { name, size, sha256, contentType, stamp, ...dates, id, ...origin, ...place, withFolder };
+  return {
+    name: placeOf(name) ?? name,
+    size,
+    sha256,
+    contentType,
+    stamp,
+    ...dates,
+    id,
+    ...origin,
+    ...place,
+    withFolder,
+  };
 }
 
 /** Brings back the files that were deleted from `at` to the stamp `up-to`, `except` for the names in the body. */
@@ -67,8 +81,10 @@ export const undelete: Action = (context) =>
     const [place, upTo] = [readPlace(query), query.has("up-to") ? readUpTo(query) : stampLast];
     const except = new Set(query.has("except") ? (await readText(context.request, exceptBytesMax)).split("\n") : []);
     const ask = async (after: string): Promise<PlanAnswer> => {
-      const { files: all, next } = await readPage(files, { query, after });
-      const deleted = all.filter(({ record, deletion }) => deletion.stamp <= upTo && !except.has(record.name));
+      const { files: all, folders = [], next } = await readPage(files, { query, after });
+      const deleted = [...all, ...folders].filter(({ record, deletion }) =>
+        deletion.stamp <= upTo && !except.has(placeOf(record.name) ?? "")
+      );
       return { type: "PLAN", status: 200, steps: planUndelete(deleted, place).steps, ...(next && { next }) };
     };
     return carryOut(files, query, { ask, what: `restore ${place || "/"} --deleted`, isFromTrash: true });
@@ -91,7 +107,8 @@ export const empty: AdminAction = (context, admin) =>
     const plan = await server.emptyTrash(request);
     if (plan.type === "ERROR") return { status: plan.status, detail: plan.error };
     if (request.older && !plan.older) return { status: 409, detail: "Upgrade all servers first" };
-    for (const name of [...plan.purged.map(({ name }) => name), ...plan.skipped, ...plan.next ? [plan.next] : []]) {
+    const places = [...plan.purged, ...plan.folders ?? []].map(({ name }) => placeOf(name) ?? name);
+    for (const name of [...places, ...plan.skipped, ...plan.next ? [plan.next] : []]) {
       if (await mayUse(name)) continue;
       return {
         status: 403,
@@ -118,10 +135,11 @@ async function readPage(
   const request = { type: "DELETED", prefix: readPlace(query), after, since } as const;
   const page = await (standIn?.deleted(request) ?? past.trash.list(request));
   const choose = async (files: readonly DeletedFile[] = []) => {
-    const allowed = await Promise.all(files.map(({ record }) => mayUse(record.name)));
+    const allowed = await Promise.all(files.map(({ record }) => mayUse(placeOf(record.name) ?? record.name)));
     return files.filter((_, index) => allowed[index]);
   };
-  return { ...page, files: await choose(page.files), others: await choose(page.others) };
+  const [files, others, folders] = [await choose(page.files), await choose(page.others), await choose(page.folders)];
+  return { ...page, files, others, folders };
 }
 
 function readUpTo(query: URLSearchParams): string {

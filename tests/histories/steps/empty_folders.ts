@@ -30,6 +30,9 @@ const events = {
   close: (home: Home, { via }: Choice) => home.undoAfterClosing(via),
   open: (home: Home, { via }: Choice) => home.undoAfterOpening(via),
   restart: (home: Home) => home.restart(),
+  undelete: (home: Home, { via }: Choice) => home.deleteAndUndelete(via),
+  restore: (home: Home, { via }: Choice) => home.renameAndRestore(via),
+  overtake: (home: Home, { via }: Choice) => home.undoOvertaken(via),
 };
 
 type Event = readonly [name: keyof typeof events, via: Door, folder: number, to: number];
@@ -45,7 +48,19 @@ export const emptyFolders: StepKind<{ readonly hasSite: boolean; readonly events
   weight: 4,
   choose(dice) {
     const often = ["make", "rename", "rename", "delete", "undo", "undo", "redo"] as const;
-    const all = [...often, ...often, "put", "share", "share", "gain", "close", "open", "restart"] as const;
+    const comebacks = ["undelete", "restore", "overtake"] as const;
+    const all = [
+      ...often,
+      ...often,
+      "put",
+      "share",
+      "share",
+      "gain",
+      "close",
+      "open",
+      "restart",
+      ...comebacks,
+    ] as const;
     const number = () => dice.pick(names.keys());
     return {
       hasSite: dice.chance(0.6),
@@ -205,6 +220,40 @@ class Home {
     await this.#setAndUndo("public", { folder, id: this.#done.at(-1)?.id ?? "", via });
   }
 
+  /** A deleted folder comes back from the trash with its empty folder. */
+  async deleteAndUndelete(via: Door): Promise<void> {
+    const folder = await this.#makeTree();
+    const before = this.#state;
+    await this.delete({ folder, via });
+    await this.#run((actor) =>
+      via === "page"
+        ? actor.http({ method: "POST", path: `_ring/undelete?name=${folder}` })
+        : actor.ring("restore", folder, "--deleted", "--yes")
+    );
+    this.#settle(before);
+  }
+
+  /** The restore of a time takes back the rename of an empty folder. */
+  async renameAndRestore(via: Door): Promise<void> {
+    const folder = await this.#makeTree();
+    skip(1000);
+    const [before, at] = [this.#state, new Date(Date.now()).toISOString()];
+    await this.rename({ folder: `${folder}empty/`, to: `${folder}later/`, via });
+    await this.#run((actor) => actor.ring("restore", folder, "--at", at, "--yes"));
+    this.#settle(before);
+  }
+
+  /** The undo of the first of two renames changes nothing. */
+  async undoOvertaken(via: Door): Promise<void> {
+    const folder = await this.#makeTree();
+    const [second, third] = [folder.replace("/", "b/"), folder.replace("/", "c/")];
+    await this.rename({ folder, to: second, via });
+    const id = this.#done.at(-1)?.id ?? "";
+    await this.rename({ folder: second, to: third, via });
+    await this.#run((actor) => sendUndo(actor, { id, via }));
+    this.#settle(this.#state);
+  }
+
   async restart(): Promise<void> {
     const server = this.#ring.at(this.#count + 1);
     this.#actor.say(`# restart ${server.name}`);
@@ -261,6 +310,14 @@ class Home {
     const folder = `own${this.#count}/`;
     await this.make(folder);
     return { folder, id: this.#done.at(-1)?.id ?? "" };
+  }
+
+  /** The same with a file and an empty folder in it. */
+  async #makeTree(): Promise<string> {
+    const { folder } = await this.#makeOwn();
+    await this.make(`${folder}empty/`);
+    await this.put(folder);
+    return folder;
   }
 
   /** Commands leave the folders that have a permission where they are. */
