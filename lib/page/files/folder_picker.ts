@@ -5,7 +5,7 @@
 import { isFolder, isOfSystem, type Named } from "../../albums/file_kind.ts";
 import { folderAbove } from "../../protocol/records/name.ts";
 import { icon } from "../controls/icon.ts";
-import { element, find } from "../shared/element.ts";
+import { element, find, setText } from "../shared/element.ts";
 import { readNames } from "./folder_names.ts";
 import { lastPart } from "./names.ts";
 
@@ -20,18 +20,21 @@ export interface Picking {
   /** The text of the field after a click on a folder. */
   readonly textFor: (folder: string, text: string) => string;
   readonly isOffered: (folder: string) => boolean;
+  /** The label of the question's button, if it depends on the folder. */
+  readonly confirmFor?: (folder: string) => string;
 }
 
 /** Shows the picker in `root` until `signal` is aborted. */
 export function showFolderPicker(
   root: HTMLElement,
-  { folderOf, textFor, isOffered, signal }: Picking & { signal: AbortSignal },
+  { folderOf, textFor, isOffered, confirmFor, signal }: Picking & { signal: AbortSignal },
 ): void {
   const field = find("question-input", HTMLInputElement);
   let shown: string | undefined;
 
   async function show(): Promise<void> {
     const folder = folderOf(field.value.trim());
+    if (confirmFor && !signal.aborted) setText(find("question-confirm", HTMLElement), confirmFor(folder));
     if (folder === shown || signal.aborted) return;
     shown = folder;
     const above = folderAbove(folder);

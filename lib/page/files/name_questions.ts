@@ -29,6 +29,7 @@ export async function askNewName(whole: string, status: OwnStatus | undefined): 
     folderOf: (text) => folderAbove(resolveName(text, whole)),
     textFor: (folder, text) => (folder || "/") + withoutSlashes(lastPart(resolveName(text, whole))),
     isOffered: (folder) => folder !== whole && leadsToOwn(folder, status),
+    confirmFor: (folder) => folder === folderAbove(old) ? "Rename" : "Move",
   });
   const name = resolveName(await asked ?? "", whole);
   const chosen = await askForEnding(name, whole);
