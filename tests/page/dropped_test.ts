@@ -1,9 +1,10 @@
 /// <reference lib="dom" />
 /** Files that are dropped on the page, before they are uploaded. */
 import { assertEquals } from "@std/assert";
-import { placeFiles, readDrop } from "../../lib/page/uploads/dropped.ts";
+import { isSiteRoot, placeFiles, readDrop } from "../../lib/page/uploads/dropped.ts";
 import { chooseFiles } from "../../lib/page/uploads/left_out.ts";
 import type { PlaceAudience } from "../../lib/protocol/audiences.ts";
+import type { OwnStatus } from "../../lib/protocol/http_replies.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 
 function filesOf(...names: string[]): { name: string; file: File }[] {
@@ -18,7 +19,7 @@ async function leftOutOf(
   files = filesOf(...project.map((one) => `project/${one}`)),
 ) {
   const { wanted, leftOut } = await chooseFiles(placeFiles(files, "to/"), { audiences, obeysPasswords: () => true });
-  assertEquals(wanted.length + (leftOut?.files.length ?? 0), files.length);
+  assertEquals(wanted.filter(({ name }) => !name.endsWith("/")).length + (leftOut?.files.length ?? 0), files.length);
   return leftOut?.places.map((place) => place.slice("to/project/".length));
 }
 
@@ -51,8 +52,12 @@ Deno.test("a file that was chosen by itself is wanted", async () => {
   assertEquals(await leftOutOf([], filesOf(".env", "notes.txt")), undefined);
 });
 
-Deno.test("a folder keeps its name, unless it is a web site", () => {
-  const namesOf = (...names: string[]) => placeFiles(filesOf(...names), "to/").map(({ name }) => name);
+Deno.test("a folder keeps its name, unless it is a web site at the root of one", () => {
+  const sites = [{ url: "https://b.example/", folder: "b/" }];
+  const rootsOf = (status: OwnStatus) => ["", "www/", "www/a/", "b/", "c/"].filter((one) => isSiteRoot(one, status));
+  assertEquals([{ site: "www/", sites }, {}, { isPrivate: true as const }].map(rootsOf), [["www/", "b/"], [""], []]);
+  const namesOf = (...names: string[]) =>
+    placeFiles(filesOf(...names), "to/", { mayBeSite: true }).map(({ name }) => name);
   assertEquals(namesOf("trip/a.jpg", "trip/b.jpg"), ["to/trip/a.jpg", "to/trip/b.jpg"]);
   assertEquals(namesOf("site/index.html", "site/a.jpg"), ["to/index.html", "to/a.jpg"]);
 });

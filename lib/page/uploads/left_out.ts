@@ -7,6 +7,7 @@ import {
   privateExclusionReason,
 } from "../../protocol/records/excluded_names.ts";
 import { folderAbove, foldersAbove, isHeadersFile } from "../../protocol/records/name.ts";
+import { lastPart } from "../files/names.ts";
 import type { NamedFile } from "./dropped.ts";
 
 /** The largest file that is searched for the secret of a ring, in bytes. */
@@ -57,6 +58,16 @@ export async function chooseFiles(
     if (place !== undefined) places.add(place);
   }
   if (left.length === 0) return { wanted, leftOut: undefined };
+  // A folder that has only files of the system, such as `.DS_Store`, looks empty to its user.
+  const filled = new Set(wanted.flatMap(({ name }) => foldersAbove(name)));
+  for (const { name } of left) {
+    const folder = folderAbove(name);
+    if (folder === "" || !places.has(name) || filled.has(folder) || exclusionReason(lastPart(name)) !== "system") {
+      continue;
+    }
+    filled.add(folder);
+    wanted.push({ name: folder, file: new File([], "") });
+  }
   const missed = [...places].filter((place) => exclusionReason(place.split("/").findLast(Boolean) ?? "") !== "system");
   const audience = missed.map(audienceOf).find((audience) => audience !== "nobody") ?? "nobody";
   const title = missed.length === 0 ? "Left out files of the system" : titles[audience];
@@ -68,13 +79,13 @@ function findExcluded(
   { name, depth = 0 }: NamedFile,
   { audienceOf, hasFile }: { audienceOf: (name: string) => Audience; hasFile: (name: string) => boolean },
 ): string | undefined {
-  const places = [...foldersAbove(name), name].slice(depth === 0 ? Infinity : -depth);
+  const places = [...foldersAbove(folderAbove(name)), name].slice(depth === 0 ? Infinity : -depth);
   const top = folderAbove(places[0] ?? "");
   const isClosed = (name: string) => audienceOf(name) === "nobody";
   return places.find((place) => {
     const part = place.split("/").findLast(Boolean) ?? "";
     const reason = isClosed(name)
-      ? privateExclusionReason(part, { isLasting: place !== name, hasRepositories: true })
+      ? privateExclusionReason(part, { isLasting: place.endsWith("/"), hasRepositories: true })
       : exclusionReason(part);
     return reason !== undefined && !isBuilt(place, { reason, top, isClosed, hasFile });
   });

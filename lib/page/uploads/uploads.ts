@@ -5,10 +5,11 @@
  * failed, are resumable uploads (`resumable_upload.ts`): these wait when the line breaks.
  */
 import type { OwnStatus } from "../../protocol/http_replies.ts";
-import { encodeReference } from "../../protocol/records/name.ts";
+import { encodeReference, isFolderName } from "../../protocol/records/name.ts";
 import { fileUrl, home, isOutsideSite, ringUrl } from "../addresses.ts";
 import { beginCommand, type Done, reasonIn, send } from "../command.ts";
 import type { NamedFile } from "./dropped.ts";
+import { makeEmptyFolders } from "./empty_folders.ts";
 import { find, setText } from "../shared/element.ts";
 import { link } from "../login/link.ts";
 import { mayWrite } from "../login/log_in.ts";
@@ -87,6 +88,8 @@ export class Uploads {
   /** The rows of the running requests, each with the reason why it waits, if it does. */
   #underWay = new Map<UploadRow, string>();
   #failed: Job[] = [];
+  /** They are made after the files, whose uploads wait for the line. */
+  #emptyFolders: NamedFile[] = [];
   /** The files that a guest can take back, by their names in the ring if the guest may know these. */
   #receipts = new Map<string, { row: UploadRow; job: Job; receipt: string }>();
   #stopper = new AbortController();
@@ -129,28 +132,31 @@ export class Uploads {
   }
 
   /**
-   * Uploads files. The caller checks that the user is logged in.
+   * Uploads files, and then makes the empty folders among them. The caller checks that the user is logged in.
    *
    * @param note about the choice of the files, for the end
    */
-  async add(files: readonly NamedFile[], note: string = ""): Promise<void> {
-    const [first] = files;
+  async add(chosen: readonly NamedFile[], note: string = ""): Promise<void> {
+    const [first] = chosen;
     if (first === undefined) return;
     // The status has the addresses of the other servers, and these may have changed.
     const loading = this.#ring.loadStatus();
     if (this.#ring.status === undefined) await loading;
     if (this.#total.left === 0) {
       this.#total = new UploadTotal();
-      this.#command = beginCommand(`put ${first.name}${files.length > 1 ? " …" : ""}`);
+      this.#command = beginCommand(`put ${first.name}${chosen.length > 1 ? " …" : ""}`);
       [this.#names, this.#notes, this.#numbered] = [new Map(), new Set(), []];
       this.#route.web = home;
     }
     if (note !== "") this.#notes.add(note);
     const { status } = this.#ring;
     const choice: Choice = { ifTaken: "ask" };
-    for (const { name: chosen, file, pathInLink: path } of files) {
+    const files = chosen.filter(({ name }) => !isFolderName(name));
+    // The files of a guest who may only add lose their folders.
+    for (const named of isAdder(status) ? [] : chosen) if (isFolderName(named.name)) this.#emptyFolders.push(named);
+    for (const { name: given, file, pathInLink: path } of files) {
       // The ring takes the two encodings of an accent for one name.
-      const name = (isAdder(status) ? lastPart(chosen) : chosen).normalize();
+      const name = (isAdder(status) ? lastPart(given) : given).normalize();
       this.#names.set(name, (this.#names.get(name) ?? 0) + 1);
       const pathInLink = path && (isAdder(status) ? name : path.normalize());
       this.#waiting.push({ name, file, pathInLink, choice, isAlone: file.size > smallBytesMax });
@@ -221,7 +227,7 @@ export class Uploads {
   }
 
   /** The name of a file in the folder that its link opens now. */
-  #currentName({ name, pathInLink }: Job): string {
+  #currentName({ name, pathInLink }: NamedFile): string {
     const place = placeOfLink(this.#ring.status);
     return place === undefined || pathInLink === undefined ? name : place + pathInLink;
   }
@@ -235,14 +241,24 @@ export class Uploads {
     this.#show();
     if (this.#total.left > 0) return;
     this.#keepScreenOn();
+    this.#finish();
+  }
+
+  /** Makes the empty folders, and reports the result of all uploads. */
+  async #finish(): Promise<void> {
     const [numbered = "", ...others] = this.#numbered;
     const note = others.length > 0
       ? `${others.length + 1} got a number, as their names were taken.`
       : numbered && `The name was taken, so the new file is ${lastPart(numbered)}.`;
+    // Further uploads may begin meanwhile.
+    const [{ outcome, hasStored }, { id, headers }] = [this.#total, this.#command];
+    const [names, notes] = [[...this.#names.keys()], [note, ...this.#notes]];
+    const folders = this.#emptyFolders.splice(0).map((folder) => this.#currentName(folder));
+    const { text = "", hasMade = false } = folders.length === 0 ? {} : await makeEmptyFolders(folders, headers);
     this.#onDone({
-      text: [this.#total.outcome, note, ...this.#notes].filter(Boolean).join(" "),
-      command: this.#total.hasStored ? this.#command.id : undefined,
-      names: [...this.#names.keys()],
+      text: [(names.length > 0 || text === "") && outcome, text, ...notes].filter(Boolean).join(" "),
+      command: hasStored || hasMade ? id : undefined,
+      names: [...names, ...folders],
     });
   }
 
@@ -383,6 +399,7 @@ export class Uploads {
       this.#list.replaceChildren();
       this.#leftOut.replaceChildren();
     }
+    this.#emptyFolders = [];
     if (this.#waiting.length > 0) this.#drop(this.#waiting.splice(0), "stopped");
     this.#stopper.abort();
     this.#stopper = new AbortController();
