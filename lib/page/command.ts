@@ -33,13 +33,18 @@ export function noteClock(clock: number): void {
   document.head.dataset.aheadMs = `${clock - Date.now()}`;
 }
 
+/** The time of the server, in milliseconds since 1970. */
+export function serverTime(): number {
+  return Date.now() + Number(document.head.dataset.aheadMs ?? 0);
+}
+
 /**
  * Begins a command.
  *
  * @param what the command as users would type it, for example `delete photos/`
  */
 export function beginCommand(what: string): { id: string; headers: { "Ring-Command": string } } {
-  const id = commandId(Date.now() + Number(document.head.dataset.aheadMs ?? 0));
+  const id = commandId(serverTime());
   const text = encodeURIComponent(what.toWellFormed().slice(0, 300));
   return { id, headers: { "Ring-Command": `${id} ${text}` } };
 }
@@ -97,6 +102,10 @@ export async function changeBack(
         done[effect] = (done[effect] ?? 0) + (part[effect] ?? 0);
       }
       done.gains = [...done.gains ?? [], ...part.gains ?? []];
+      // For each kind, the names of the first part that has any.
+      for (const kind of ["deleted", "restored", "edited"] as const) {
+        if (!done.planned?.[kind]?.length) done.planned = { ...done.planned, [kind]: part.planned?.[kind] };
+      }
       done.restored += part.restored;
       done.deleted += part.deleted;
       done.kept += part.kept;

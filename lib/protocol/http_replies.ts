@@ -60,7 +60,7 @@ export interface Replies {
   "previews.json": { previews: readonly Preview[] };
   "deploys.json": { deploys: readonly Dated<ListedDeploy, "made">[]; next?: string | undefined };
   /** Only the rollback to a deploy has a dry run and a verdict. */
-  "publish": { id: string; files: number } & Maybe<{ copies: number }> & VerdictCounts;
+  "publish": { id: string; files: number } & Maybe<{ copies: number; deleted: number; planned: PlannedNames }> & VerdictCounts;
   "relink": { name: string };
   /** The restore of one version. Its dry run, and that of a folder, answer as an undo does. */
   "restore": { name: string } & Maybe<{ copies: number; otherPasswords: number }>;
@@ -94,7 +94,12 @@ export interface Undone extends VerdictCounts {
   /** Only if no file has changed: how many empty folders have come back, and how many are removed. */
   restoredFolders?: number | undefined;
   deletedFolders?: number | undefined;
+  /** Only in a dry run. */
+  planned?: PlannedNames | undefined;
 }
+
+/** The first files that a dry run would change, by what happens to them. Files that only move are in no list. */
+export type PlannedNames = Maybe<Record<"deleted" | "restored" | "edited", readonly string[]>>;
 
 /** A file or a folder in a list. */
 export interface FolderEntry extends Maybe<Content>, Partial<Omit<FolderContent, "modified">> {

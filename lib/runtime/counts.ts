@@ -12,10 +12,11 @@ export function countText(count: number, noun: string | readonly [one: string, m
 }
 
 /**
- * Formats a size in bytes with up to three digits: `1.23 kB`. The function of `@std/fmt/bytes` says the same, but its
+ * Formats a size in bytes with up to three digits: `1.23 kB`. The function of `@std/fmt/bytes` says `1000 kB`, and its
  * 0.9 kB would take the first load of the web UI over its limit.
  */
 export function sizeText(bytes: number): string {
-  const power = Math.min(Math.floor(Math.log10(Math.max(1, bytes)) / 3), 5);
-  return `${Number((bytes / 1000 ** power).toPrecision(3))} ${" kMGTP".charAt(power).trim()}B`;
+  const rounded = Number(bytes.toPrecision(3));
+  const power = Math.min(Math.floor(Math.log10(Math.max(1, rounded)) / 3), 5);
+  return `${rounded / 1000 ** power} ${" kMGTP".charAt(power).trim()}B`;
 }

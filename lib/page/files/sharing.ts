@@ -3,7 +3,7 @@ import type { Share, SharedPlace } from "../../protocol/http_replies.ts";
 import { topOf } from "../../protocol/records/name.ts";
 import { sizeText } from "../../runtime/counts.ts";
 import { home } from "../addresses.ts";
-import { call, takeLinkNews } from "../command.ts";
+import { call, serverTime, takeLinkNews } from "../command.ts";
 import { icon } from "../controls/icon.ts";
 import { linkLine } from "../controls/link_line.ts";
 import { onPress, whileBusy } from "../controls/presses.ts";
@@ -14,7 +14,7 @@ import { readStored, store } from "../shared/stored.ts";
 import { codeOf, reachWarning } from "../login/phone.ts";
 import { ask, choose } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
-import { formatMoment } from "../../status/units.ts";
+import { formatMoment, formatPast } from "../../status/units.ts";
 
 /** The facts about the shared place, with the size of a folder. */
 type Facts = Partial<SharedPlace> & { isPrivate: boolean; bytes?: number | undefined };
@@ -145,9 +145,14 @@ export async function openSharing(
 
   async function act(share: Share, action: Action): Promise<void> {
     const { name, label = name, until = 0 } = share;
+    // The link may have expired since the list was read.
+    if (action === "link" && hasExpired(share)) {
+      result.replaceChildren(`The link for ${label} has expired. Press Extend to make it work again.`);
+      return await (loading = load());
+    }
     if (action === "unshare" && !await confirmEnd(share)) return;
     if (action === "relink" && !await confirmRelink(share, { place, facts })) return;
-    const daysLeft = Math.max(0, Math.ceil((until - Date.now()) / 86_400_000));
+    const daysLeft = Math.max(0, Math.ceil((until - serverTime()) / 86_400_000));
     const more = {
       link: { page: home },
       extend: { days: `${daysLeft + extensionDays}` },
@@ -197,8 +202,14 @@ export async function openSharing(
   showForm(list.childElementCount === 0);
 }
 
-async function confirmEnd({ name, label = name, isLink }: Share): Promise<boolean> {
-  const text = `The ${isLink ? "link" : "key"} stops working for everybody who has it. This cannot be undone.`;
+function hasExpired({ until = Infinity }: Share): boolean {
+  return until <= serverTime();
+}
+
+async function confirmEnd(share: Share): Promise<boolean> {
+  const { name, label = name, isLink } = share;
+  const effect = hasExpired(share) ? "has expired, and can then no longer be extended" : "stops working for everybody who has it";
+  const text = `The ${isLink ? "link" : "key"} ${effect}. This cannot be undone.`;
   return await ask({ title: `Revoke the share with ${label}?`, text, confirm: "Revoke" }) !== undefined;
 }
 
@@ -365,7 +376,7 @@ function describeRights(share: Share, { place, hasEnded }: { place: string; hasE
   if (!isNear && !(hasEnded && canOpen(share, place))) return undefined;
   if (hasEnded) return `no longer works, as ${rights[0]?.name} was deleted, or moved where the link cannot follow`;
   const { bytes, until } = share;
-  if (until !== undefined && until < Date.now()) return `expired on ${formatMoment(until)}`;
+  if (until !== undefined && hasExpired(share)) return `expired ${formatPast(until)}`;
   if (share.add !== undefined && share.read.length > 0) {
     rights.splice(0, 2, { verb: "can look at and add to", name: share.add[0] ?? "" });
   }
@@ -401,7 +412,7 @@ function shareItem(
   const buttons = element(
     "div",
     {},
-    ...(isUsable ? [button("link", "Show", `the link for ${label}`)] : []),
+    ...(isUsable && !hasExpired(share) ? [button("link", "Show", `the link for ${label}`)] : []),
     ...(isUsable && until !== undefined
       ? [button("extend", "Extend", `the link for ${label} by ${extensionDays} days`)]
       : []),

@@ -12,7 +12,7 @@ import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 import { element, find, replaceContent } from "../shared/element.ts";
 import { authorOf } from "./authors.ts";
-import { describeReaders } from "./undoing.ts";
+import { describePlan } from "./undoing.ts";
 
 type Deploy = Replies["deploys.json"]["deploys"][number];
 
@@ -151,19 +151,16 @@ export class Deploys {
     const { onDone } = this.#actions;
     const plan = await call("publish", { id, "dry-run": "" });
     if ("error" in plan) return onDone({ text: `Not made live: ${plan.error}` });
-    const { files, refusal } = plan.json;
+    const { files, deleted = 0, refusal } = plan.json;
     const place = folder || "the site";
     if (refusal !== undefined) return onDone({ text: `Not made live: ${refusal}` });
     const moment = formatExactly(Date.parse(made));
     const answer = await ask({
       title: `Make ${label === undefined ? "this deploy" : `"${label}"`} live?`,
-      text: [
-        files === 0
-          ? `This changes no file: ${place} is already as it was on ${moment}`
-          : `This changes ${countText(files, "file")}, so that ${place} is as it was on ${moment}`,
-        ...describeReaders(plan.json),
-        "You can undo it.",
-      ].join(". "),
+      text: files === 0
+        ? `This changes no file: ${place} is already as it was on ${moment}.`
+        : `Afterwards ${place} is as it was on ${moment}. ` +
+          describePlan({ ...plan.json, restored: files - deleted, deleted, kept: 0, names: [] }),
       confirm: "Make live",
     });
     if (answer !== undefined) await this.#publish(id, `The deploy of ${moment}`);

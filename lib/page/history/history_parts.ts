@@ -43,7 +43,7 @@ export class HistoryParts {
   constructor(page: Page) {
     const { ring, files, toast, actions, onDone, onLook } = this.#page = page;
     const history = this.#history = new History(ring, () => this.show());
-    const undoing = this.#undoing = new Undoing(history, { actions, onDone });
+    const undoing = this.#undoing = new Undoing({ actions, onDone });
     const onUndo = (command: string) => undoing.askAndUndo(command);
     this.#view = new HistoryView(history, { onUndo, onRestore: (at) => undoing.restoreTo(at) });
     this.#deploys = new Deploys(ring, { onDone, onUndo });

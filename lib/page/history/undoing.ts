@@ -1,24 +1,21 @@
 /** Undoes commands and restores earlier states: asks where that is needed, and says what has come back. */
 import type { Undone, VerdictCounts } from "../../protocol/http_replies.ts";
-import { countText } from "../../runtime/counts.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import { describeGains } from "../../protocol/gain_sentences.ts";
 import { formatExactly } from "../../status/units.ts";
 import { type ChangedBack, type Done, restoreAll, undoCommand } from "../command.ts";
 import type { Actions } from "../controls/actions.ts";
 import { ask } from "../controls/question.ts";
-import type { History } from "./history.ts";
+
+/** The most names of files in one sentence of a question. */
+const namedMax = 5;
 
 export class Undoing {
-  #history;
   #actions;
   #onDone;
 
   /** @param parts `onDone` gets the result as a sentence, and the ID of the command that has taken something back */
-  constructor(
-    history: History,
-    { actions, onDone }: { actions: Actions; onDone: (done: Done) => void },
-  ) {
-    this.#history = history;
+  constructor({ actions, onDone }: { actions: Actions; onDone: (done: Done) => void }) {
     this.#actions = actions;
     this.#onDone = onDone;
   }
@@ -31,20 +28,11 @@ export class Undoing {
   async #askAndUndo(command: string): Promise<void> {
     const plan = await undoCommand(command, { isDryRun: true });
     if ("error" in plan) return this.#show(plan);
-    const { deleted, moved } = countApart(plan.done);
-    const { names = [] } = this.#history.deeds.find(({ undo }) => undo === command) ?? {};
-    const more = deleted > names.length ? " …" : "";
-    const readers = describeReaders(plan.done);
-    const which = moved > 0 ? `It also moves ${countText(moved, "file")} back` : names.join(", ") + more;
-    // The command of a deploy may be older than the history that was read.
-    const named = moved + names.length === 0 ? "" : `${which}. `;
-    const deletion = `${named}You can bring ${deleted === 1 ? "it" : "them"} back`;
-    const { edited, opened, otherPasswords, gains = [] } = plan.done;
-    const edits = edited ? [`This also reverts the later edits of ${countText(edited, "file")}`] : [];
+    const { deleted, edited, opened, otherPasswords, gains = [] } = countApart(plan.done);
     const asks = deleted || edited || opened || otherPasswords || gains.some(({ deletedBefore }) => deletedBefore);
     const answer = !asks ? "" : await ask({
       title: deleted === 0 ? "Undo this?" : `Undo this, and delete ${countText(deleted, "file")}?`,
-      text: `${[...deleted === 0 ? [] : [deletion], ...edits, ...readers].join(". ")}.`,
+      text: describePlan(plan.done),
       confirm: "Undo",
     });
     if (answer !== undefined) await this.undo({ command });
@@ -78,16 +66,9 @@ export class Undoing {
       this.#show(plan);
       return false;
     }
-    const { restored, deleted, moved } = countApart(plan.done);
     const answer = await ask({
       title: `Bring ${folder || "everything"} back to ${formatExactly(at)}?`,
-      text: `This ${
-        [
-          ...(restored === 0 ? [] : [`brings back ${countText(restored, "file")}`]),
-          ...(moved === 0 ? [] : [`moves ${countText(moved, "file")} back`]),
-          ...(deleted === 0 ? [] : [`deletes ${countText(deleted, "file")} that did not exist then`]),
-        ].join(", and ")
-      }. ${[...describeReaders(plan.done), "You can undo it"].join(". ")}.`,
+      text: describePlan(plan.done),
       confirm: "Bring it back",
     });
     if (answer === undefined) return false;
@@ -118,6 +99,30 @@ export class Undoing {
       ...(restored + deleted + moved + restoredFolders + deletedFolders === 0 ? {} : { ...button, command: undone.id }),
     });
   }
+}
+
+/** The text of the question before an undo, a restore or a rollback: all that its dry run would do. */
+export function describePlan(plan: Undone): string {
+  const { deleted, restored, moved, edited, kept, names, planned = {} } = countApart(plan);
+  const effects = [
+    deleted && `deletes ${nameFiles(deleted, planned.deleted)}`,
+    restored && `restores ${nameFiles(restored, planned.restored)}`,
+    moved && `moves ${countText(moved, "file")} back`,
+    edited && `also reverts the later edits of ${nameFiles(edited, planned.edited)}`,
+    kept && `does not change ${nameFiles(kept, names)}`,
+  ].filter(Boolean).map((effect, index) => `${index === 0 ? "This" : "It"} ${effect}`);
+  return [...effects, ...describeReaders(plan), "You can undo it."].join(". ");
+}
+
+/** For example `7 files (a.css, b.css and 5 more)`. */
+function nameFiles(count: number, names: readonly string[] = []): string {
+  const shown = names.slice(0, namedMax);
+  if (shown.length === 0) return countText(count, "file");
+  const list = new Intl.ListFormat("en-GB").format([
+    ...shown,
+    ...count > shown.length ? [`${numberText(count - shown.length)} more`] : [],
+  ]);
+  return count === 1 ? list : `${countText(count, "file")} (${list})`;
 }
 
 /** Counts moved files only as moved. */

@@ -9,9 +9,6 @@ import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 import { daysBetween, formatMoment } from "../../status/units.ts";
 
-/** How many versions are shown. */
-const shownMax = 20;
-
 /** Requests the versions of a file, the newest first. The list is empty if this user may not see them. */
 export async function readVersions(name: string): Promise<readonly Version[]> {
   return (await readJson("versions.json", { name, earlier: "" }))?.versions ?? [];
@@ -38,7 +35,7 @@ export function versionList(
   versions: readonly Version[],
   { seen, ring, onView }: { seen: string; ring: Ring; onView: (version: Version) => void },
 ): HTMLElement {
-  const items = versions.slice(0, shownMax).map((version, index) => {
+  const items = versions.map((version, index) => {
     const { name, movedFrom, movedTo, stamp, deleted, size = 0 } = version;
     const moment = momentOf(version);
     const details = [

@@ -55,7 +55,7 @@ Deno.test({
 
       await page.click("#live button:text('Make live')");
       await watched.waitForText("#question-title", 'Make "v1" live?');
-      assertStringIncludes(await page.innerText("#question-text"), "This changes 1 file, so that www/docs/ is as");
+      assertStringIncludes(await page.innerText("#question-text"), "This restores www/docs/index.html.");
       await page.click("#question-cancel");
       await waitForFile(`${first}/docs/index.html`, "new");
       await page.click("#live button:text('Make live'):not([aria-disabled])");
@@ -67,7 +67,7 @@ Deno.test({
       await Deno.writeTextFile(machine.path("index.html"), "hotfix");
       await run("put", "index.html", "--to", "www/docs/");
       await page.click(`${live} button`);
-      await watched.waitForText("#question-text", "This also reverts the later edits of 1 file.");
+      await watched.waitForText("#question-text", "also reverts the later edits of www/docs/index.html.");
       await page.click("#question-confirm");
       await waitForFile(`${second}/docs/index.html`, "new");
       await watched.waitForText(live, "www/docs/, v2");

@@ -59,7 +59,7 @@ Deno.test({
         assertEquals(await page.evaluate("document.documentElement.scrollWidth"), width);
       }
       await page.click(`${entry} button`);
-      await watched.waitForText("#question-text", "www/css/a.css, www/css/b.css.");
+      await watched.waitForText("#question-text", "deletes 2 files (www/css/a.css and www/css/b.css).");
       await page.click("#question-confirm");
       await waitForFile(`${first}/www/css/a.css`, undefined);
       await watched.waitForText("#toast-text", "2 files deleted");
