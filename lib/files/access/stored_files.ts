@@ -18,13 +18,19 @@ export function storedFiles(files: Files): Files {
     const newest = files.look(name);
     return isDue(files, name) && aclOf(newest) !== "private" ? files.server.lookStored(name) : newest;
   };
+  // A new file has no stored one. It exists, so a request for it gets 503, and not 404.
+  const isNew = (name: string) => !isFile(look(name)) && isFile(files.look(name));
   return overlay(files, {
     look,
     request: (ask, options) =>
-      ask.type === "GET" && !ask.bodyLost && isUnstored(files, ask.item)
+      ask.type === "GET" && !ask.bodyLost && isUnstored(files, ask.item) && !isNew(ask.item)
         ? Promise.resolve(open(files, { item: ask.item, record: look(ask.item) }))
         : files.request(ask, options),
   });
+}
+
+function isFile(record: FileRecord | undefined): boolean {
+  return record !== undefined && record.deleted !== true;
 }
 
 function open(files: Files, { item, record }: { item: string; record: FileRecord | undefined }): Answered {

@@ -95,7 +95,7 @@ testWithoutSite("without a site folder, visitors of a lone server get the stored
   const visitAll = (...paths: string[]) => Promise.all(paths.map((path) => visit(owner.ring.server(1), path)));
   assertEquals((await visitAll("/", "/app.js")).map(({ text }) => text), ["old", "script"]);
   assertEquals((await visitAll("/film.mp4", "/closed.txt", "/opened.txt")).map(({ status }) => status), [
-    404,
+    503,
     401,
     401,
   ]);
