@@ -91,3 +91,8 @@ export function findLocalAddress(addresses: readonly Address[], here: Address): 
   const isHere = (address: Address) => isLoopback(here) || isLoopback(address) || hostOf(address) === hostOf(here);
   return addresses.every(isHere) ? undefined : addresses.find(isLoopback);
 }
+
+/** The address of a client's machine for other servers. A client on the machine of `server` may have used loopback. */
+export function machineOf(client: string, server: Address): string {
+  return isLoopback(client) ? parseAddress(localAddressOf(server))?.host ?? client : client;
+}

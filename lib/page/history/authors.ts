@@ -16,6 +16,8 @@ export function authorOf(
   // Without a secret, there are no logins, and the address is all that tells people apart.
   const own = [[login, status.login], [computer, status.computer], [by, hasSecret ? status.user : status.client]];
   if (own.some(([theirs, ours]) => theirs !== undefined && theirs === ours)) return "You";
+  // Each server records a client on its machine under its own address, and one machine has many loopback addresses.
+  if (!hasSecret && [by, status.client].every((host) => host?.startsWith("127."))) return "You";
   if (computer !== undefined || by === undefined) return computer;
   const host = by.includes(":") ? `[${by}]` : by;
   if (!isIp(host)) return labels?.get(by) ?? by;

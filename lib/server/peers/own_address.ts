@@ -143,8 +143,3 @@ export function assertCertified(address: Address, credentials: Credentials | und
       `certificate for ${host}, or give --advertise a host name of this certificate`,
   );
 }
-
-/** The address of a client's machine for other servers. A client on the machine of `server` may have used loopback. */
-export function machineOf(client: string, server: Address): string {
-  return isLoopback(client) ? parseAddress(localAddressOf(server))?.host ?? client : client;
-}
