@@ -6,6 +6,7 @@ import type { Replies, Undone } from "../protocol/http_replies.ts";
 import { commandId } from "../protocol/records/command_id.ts";
 import { logIn } from "./login/log_in.ts";
 import { urlWith } from "./read_json.ts";
+import { inPageWords } from "./reasons.ts";
 
 /** The result of an action, for a message with Undo. */
 export interface Done {
@@ -94,7 +95,7 @@ export async function changeBack(
       if ("error" in answer) return answer;
       const part: Replies["undo"] = answer.json;
       if (part.refusal !== undefined && ("dry-run" in parameters || part.restored + part.deleted === 0)) {
-        return { error: part.refusal };
+        return { error: inPageWords(part.refusal) };
       }
       for (
         const effect of ["opened", "moved", "edited", "otherPasswords", "restoredFolders", "deletedFolders"] as const
@@ -165,7 +166,7 @@ export function takeLinkNews(): string {
 export function reasonIn(status: number, text: string): string {
   try {
     const { detail, title } = JSON.parse(text);
-    return `${detail ?? title ?? status}`;
+    return inPageWords(`${detail ?? title ?? status}`);
   } catch (error) {
     if (error instanceof SyntaxError) return `the server refused with status ${status}`;
     throw error;

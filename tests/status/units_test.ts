@@ -24,6 +24,6 @@ Deno.test("formatAgo() uses the largest unit that is precise enough", () => {
 });
 
 Deno.test("sizeText() has up to three digits", () => {
-  const sizes = [0, 999, 1000, 1066, 41_943_040, 5e11, 2e18];
-  assertEquals(sizes.map(sizeText), ["0 B", "999 B", "1 kB", "1.07 kB", "41.9 MB", "500 GB", "2000 PB"]);
+  const sizes = [0, 999, 1000, 1066, 999_600, 41_943_040, 5e11, 2e18];
+  assertEquals(sizes.map(sizeText), ["0 B", "999 B", "1 kB", "1.07 kB", "1 MB", "41.9 MB", "500 GB", "2000 PB"]);
 });

@@ -208,7 +208,9 @@ function hasExpired({ until = Infinity }: Share): boolean {
 
 async function confirmEnd(share: Share): Promise<boolean> {
   const { name, label = name, isLink } = share;
-  const effect = hasExpired(share) ? "has expired, and can then no longer be extended" : "stops working for everybody who has it";
+  const effect = hasExpired(share)
+    ? "has expired, and can then no longer be extended"
+    : "stops working for everybody who has it";
   const text = `The ${isLink ? "link" : "key"} ${effect}. This cannot be undone.`;
   return await ask({ title: `Revoke the share with ${label}?`, text, confirm: "Revoke" }) !== undefined;
 }

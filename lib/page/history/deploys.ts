@@ -9,6 +9,7 @@ import { icon } from "../controls/icon.ts";
 import { onPress } from "../controls/presses.ts";
 import { ask } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
+import { inPageWords } from "../reasons.ts";
 import type { Ring } from "../servers/ring.ts";
 import { element, find, replaceContent } from "../shared/element.ts";
 import { authorOf } from "./authors.ts";
@@ -153,7 +154,7 @@ export class Deploys {
     if ("error" in plan) return onDone({ text: `Not made live: ${plan.error}` });
     const { files, deleted = 0, refusal } = plan.json;
     const place = folder || "the site";
-    if (refusal !== undefined) return onDone({ text: `Not made live: ${refusal}` });
+    if (refusal !== undefined) return onDone({ text: `Not made live: ${inPageWords(refusal)}` });
     const moment = formatExactly(Date.parse(made));
     const answer = await ask({
       title: `Make ${label === undefined ? "this deploy" : `"${label}"`} live?`,

@@ -108,7 +108,8 @@ testWithNet("POST /_ring/restore brings everything back to a time, and has a dry
   const post = async (query: string) =>
     JSON.parse((await site.ask({ method: "POST", target: `/_ring/restore?at=${at}${query}` })).text);
   const expected = { restored: 2, deleted: 1, kept: 0, names: [] };
-  assertEquals(await post("&dry-run"), expected);
+  const planned = { deleted: ["new.txt"], restored: ["a.txt", "b.txt"], edited: [] };
+  assertEquals(await post("&dry-run"), { ...expected, planned });
   assertEquals((await site.ask("/a.txt")).text, "2");
   assertEquals(await post(""), expected);
   assertEquals([(await site.ask("/a.txt")).text, (await site.ask("/b.txt")).text], ["1", "1"]);
