@@ -60,7 +60,10 @@ export interface Replies {
   "previews.json": { previews: readonly Preview[] };
   "deploys.json": { deploys: readonly Dated<ListedDeploy, "made">[]; next?: string | undefined };
   /** Only the rollback to a deploy has a dry run and a verdict. */
-  "publish": { id: string; files: number } & Maybe<{ copies: number; deleted: number; planned: PlannedNames }> & VerdictCounts;
+  "publish":
+    & { id: string; files: number }
+    & Maybe<{ copies: number; deleted: number; planned: PlannedNames }>
+    & VerdictCounts;
   "relink": { name: string };
   /** The restore of one version. Its dry run, and that of a folder, answer as an undo does. */
   "restore": { name: string } & Maybe<{ copies: number; otherPasswords: number }>;
@@ -198,6 +201,8 @@ export interface MemberChange extends Pick<ListedMember, "id" | "address"> {
   readonly at: number;
   readonly status: Exclude<ListedMember["status"], "suspect">;
   readonly full?: true;
+  /** Whether it became alive while other members were off. It may lack their files. */
+  readonly isWithoutOthers?: true;
 }
 
 /** The status of the server that the page came from, and what it knows about this user. */

@@ -164,7 +164,7 @@ Deno.test("describeChanges() groups servers that have changed at the same time",
   const names = new Map([["1", "10.0.0.1"], ["2", "10.0.0.2"]]);
   const minute = 60_000;
   const changes = [...[change(0, "1", "dead"), change(9, "2", "dead"), change(minute, "1", "joining")], ...[
-    change(minute + 5, "1", "alive"),
+    { ...change(minute + 5, "1", "alive"), isWithoutOthers: true } as const,
     change(9 * minute, "3", "joining"),
   ]];
   assertEquals(describeChanges(changes, names).map(({ text }) => text), [...[

@@ -2,7 +2,7 @@
  * The history: commands that changed files, and changes of the servers. The server that the page came from stores both,
  * so the history survives a reload of the page.
  */
-import type { Command, MemberChange, Sharing } from "../../protocol/http_replies.ts";
+import type { Command, MemberChange, Replies, Sharing } from "../../protocol/http_replies.ts";
 import { bringsBack, commandKindOf } from "../../protocol/records/command_kind.ts";
 import { countText } from "../../runtime/counts.ts";
 import { authorOf } from "./authors.ts";
@@ -13,6 +13,8 @@ import { isGuest } from "../login/rights.ts";
 import type { Ring } from "../servers/ring.ts";
 import { serverName } from "../../status/state.ts";
 import { localAddressOf } from "../servers/local_address.ts";
+
+type Deploy = Pick<Replies["deploys.json"]["deploys"][number], "folder" | "label">;
 
 /** The numbers of files that one or more commands have changed. Each file counts once for a command. */
 export interface Tally {
@@ -53,6 +55,7 @@ export interface Deed {
   isUndone?: boolean;
   /** Whether files were deleted, and none put. */
   isDeletion?: boolean;
+  isDeploy?: boolean;
 }
 
 /**
@@ -75,6 +78,8 @@ export class History {
   /** The newest first. */
   #commands: Command[] = [];
   #sharing: Sharing = {};
+  /** The newest deploys, by the IDs of their commands. A `ring sync` of a private folder is none. */
+  #deploys = new Map<string, Deploy>();
   /** The cursor for the next page of older commands; empty if there are none. */
   #next = "";
   /** The time since which the server has all older versions, in milliseconds since 1970; 0 if it is unknown. */
@@ -101,7 +106,11 @@ export class History {
       : describeSharing(this.#sharing, this.#ring.labels).filter(({ at }) => at >= from);
     return [
       ...describeCommands(
-        this.#commands.map((command) => ({ ...command, by: authorOf(command, this.#ring) })),
+        this.#commands.map((command) => ({
+          ...command,
+          by: authorOf(command, this.#ring),
+          deploy: this.#deploys.get(command.id),
+        })),
         canUndo,
       ),
       ...sharing,
@@ -134,6 +143,7 @@ export class History {
     const startedAt = performance.now();
     const page = await readJson("log.json");
     this.#collectMs = Math.max(collectMsMin, collectFactor * (performance.now() - startedAt));
+    await this.#loadDeploys(page?.commands ?? []);
     if (page !== undefined && startedAt >= this.#askedAt) {
       this.#askedAt = startedAt;
       this.#commands = [...page.commands];
@@ -142,6 +152,12 @@ export class History {
     }
     this.#onChange();
     await this.#loadSharing();
+  }
+
+  /** Asks which of these commands are deploys. */
+  async #loadDeploys(commands: readonly Command[]): Promise<void> {
+    if (!commands.some((command) => commandKindOf(command).type === "deploy" && !this.#deploys.has(command.id))) return;
+    for (const deploy of (await readJson("deploys.json"))?.deploys ?? []) this.#deploys.set(deploy.id, deploy);
   }
 
   /** Asks for the links and the changes of readers, which the log lacks. Only the owner may. */
@@ -156,6 +172,7 @@ export class History {
   async loadMore(): Promise<void> {
     const page = await readJson("log.json", this.#next === undefined ? {} : { before: this.#next });
     if (page === undefined) return;
+    await this.#loadDeploys(page.commands);
     this.#commands.push(...page.commands);
     this.#next = page.next ?? "";
     this.#onChange();
@@ -163,10 +180,14 @@ export class History {
 }
 
 /** @param commands the newest first */
-export function describeCommands(commands: readonly Command[], canUndo: boolean): Deed[] {
+export function describeCommands(
+  commands: readonly (Command & { deploy?: Deploy | undefined })[],
+  canUndo: boolean,
+): Deed[] {
   const undone = new Set<string>();
+  const deployIds = new Set(commands.flatMap(({ id, deploy }) => deploy === undefined ? [] : [id]));
   return commands.map((command) => {
-    const { id, by, until, from, put, deleted, names, folder = "", pictures = 0, replaced = 0 } = command;
+    const { id, by, until, from, put, deleted, names, folder = "", pictures = 0, replaced = 0, deploy } = command;
     const kind = commandKindOf(command);
     const target = kind.type === "undo" ? kind.id : "";
     const isUndone = undone.has(id);
@@ -203,7 +224,11 @@ export function describeCommands(commands: readonly Command[], canUndo: boolean)
     return {
       at: Date.parse(until),
       kind: "files",
-      ...(target === "" ? { text, tally } : { text: `undid a change: ${text}` }),
+      ...(target !== ""
+        ? { text: `undid a ${deployIds.has(target) ? "deploy" : "change"}: ${text}` }
+        : deploy === undefined
+        ? { text, tally }
+        : { text: `${describeDeploy(deploy)}: ${text}`, isDeploy: true }),
       ...(existedAt !== "" && canUndo && !isPurge && { existedAt }),
       ...(by === undefined ? {} : { by }),
       names: isMove ? [] : [...new Set(names)].slice(0, namedMax),
@@ -215,6 +240,11 @@ export function describeCommands(commands: readonly Command[], canUndo: boolean)
       ...(put === 0 && deleted > 0 ? { isDeletion: true } : {}),
     };
   });
+}
+
+/** For example `deployed www/ as "v2"`. */
+function describeDeploy({ folder, label }: Deploy): string {
+  return `deployed ${folder || "the site"}${label === undefined ? "" : ` as "${label}"`}`;
 }
 
 /**
@@ -264,13 +294,11 @@ export function describeTally({ added, pictures, changed, restored, deleted, mov
 export function describeChanges(changes: readonly MemberChange[], names: ReadonlyMap<string, string>): Deed[] {
   const gone = new Set<string>();
   const groups: { at: number; what: string; servers: Set<string> }[] = [];
-  for (const { at, id, address, status, full } of changes) {
+  for (const { at, id, address, status, full, isWithoutOthers } of changes) {
     const isBack = gone.has(id);
     if (isLive({ status }) || status === "forgotten") gone.delete(id);
     else gone.add(id);
-    // A server is also alive when the others stop before it has their files.
-    const isAlone = status === "alive" && gone.size > 0;
-    const what = full ? "full" : status === "joining" && isBack ? "back" : isAlone ? "alone" : status;
+    const what = full ? "full" : status === "joining" && isBack ? "back" : isWithoutOthers ? "alone" : status;
     const group = groups.findLast((group) => group.what === what && at - group.at < togetherMs);
     const name = names.get(id) ?? localAddressOf(address);
     // Adds a server only once, as it may change several times, for example during a restart.
@@ -298,7 +326,7 @@ export function describeChanges(changes: readonly MemberChange[], names: Readonl
 const changeWords: Record<string, readonly [text: string, tone: Deed["tone"], more: string]> = {
   joining: ["joined", "good", "and fetches every file"],
   back: ["came back", "good", "and fetches what was missed"],
-  alive: ["caught up", "good", "with every file"],
+  alive: ["caught up", "good", "with the other servers"],
   alone: ["is ready", "plain", "without the servers that are off"],
   dead: ["stopped answering", "bad", "the others go on"],
   left: ["left the ring", "plain", "on request"],

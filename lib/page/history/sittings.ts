@@ -5,7 +5,7 @@ import { type Deed, describeTally, namedMax, type Tally } from "./history.ts";
 /** The longest pause within a sitting, in milliseconds. */
 const pauseMsMax = 30 * 60_000;
 
-/** The newest first. An event of servers or links stands alone. */
+/** The newest first. A deploy, and an event of servers or links, stands alone. */
 export type Sitting = [Deed, ...Deed[]];
 
 /** @param deeds the newest first */
@@ -13,12 +13,13 @@ export function sittingsOf(deeds: readonly Deed[]): Sitting[] {
   const sittings: Sitting[] = [];
   const open = new Map<string | undefined, Sitting>();
   for (const deed of deeds) {
+    if (deed.isDeploy) open.delete(deed.by);
     const sitting = deed.kind === "files" ? open.get(deed.by) : undefined;
     if (sitting !== undefined && (sitting.at(-1)?.at ?? 0) - deed.at <= pauseMsMax) sitting.push(deed);
     else {
       const begun: Sitting = [deed];
       sittings.push(begun);
-      if (deed.kind === "files" && deed.by !== undefined) open.set(deed.by, begun);
+      if (deed.kind === "files" && !deed.isDeploy && deed.by !== undefined) open.set(deed.by, begun);
     }
   }
   return sittings;
@@ -27,7 +28,12 @@ export function sittingsOf(deeds: readonly Deed[]): Sitting[] {
 /** The changes of a sitting that are in effect: neither undone, nor an undo. Repeated saves of a file count once. */
 export function lastingIn(sitting: Sitting): Deed[] {
   const lasting = sitting.filter(({ tally, isUndone }) => tally !== undefined && !isUndone);
-  return lasting.filter((deed) => deed.names?.length !== 1 || deed === lasting.find(({ text }) => text === deed.text));
+  const savedName = ({ names = [], tally }: Deed) =>
+    tally && tally.added + tally.changed === 1 && names.length === 1 && names[0];
+  // The first save tells whether the file is new.
+  return lasting.filter((deed) =>
+    !savedName(deed) || deed === lasting.findLast((other) => savedName(other) === savedName(deed))
+  );
 }
 
 /** A sitting as one entry, which cannot be undone as a whole. */

@@ -20,6 +20,7 @@ export class MemberLog {
 
   /** Handles a new list of all members; `at` is the current time in milliseconds since 1970. */
   handleList(members: readonly ListedMember[], at: number): void {
+    const isAnyOff = members.some(({ status }) => status === "dead" || status === "left");
     for (const { id, address, status, full } of members) {
       // Most suspects answer the next CHECK.
       if (status === "suspect") continue;
@@ -28,7 +29,14 @@ export class MemberLog {
       this.#known.set(id, state);
       // A member that is listed for the first time, and is not joining, was in the ring before this server.
       if (known === state || (known === undefined && status !== "joining")) continue;
-      this.#changes.push({ at, id, address, status, ...(full ? { full } : {}) });
+      this.#changes.push({
+        at,
+        id,
+        address,
+        status,
+        ...(full ? { full } : {}),
+        ...(isAnyOff && status === "alive" && { isWithoutOthers: true }),
+      });
     }
     this.#changes.splice(0, this.#changes.length - changesMax);
   }
