@@ -91,6 +91,11 @@ export function isIp(host: string): boolean {
   return /^[0-9.]+$|^\[/.test(host);
 }
 
+/** Whether only its own machine can reach an address. A hidden server is on another machine, whatever its host is. */
+export function isLoopbackAddress(address: string): boolean {
+  return /^(127\.[0-9.]+|localhost|\[::1\]):/.test(address);
+}
+
 function firstLabel(host: string): string {
   // The first label of a hidden server is a part of an IP address, and the last but one is its ID.
   return host.split(".").at(isHidden(`${host}:`) ? -2 : 0) ?? host;

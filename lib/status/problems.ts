@@ -1,8 +1,11 @@
 /** Prints the health of a ring (`health.ts`): for the page, a webhook, and the terminal. */
-import type { Health, Problem } from "../protocol/requests.ts";
+import type { Health, Holding, Problem } from "../protocol/requests.ts";
 import { countText } from "../runtime/counts.ts";
-import type { Part, State } from "./state.ts";
+import type { State } from "./state.ts";
 import { formatMoment } from "./units.ts";
+
+/** The most servers whose states one sentence names. */
+const namedMax = 3;
 
 /** The kinds of problems that put files at risk now. */
 const urgentKinds: readonly string[] = [
@@ -46,6 +49,26 @@ export function describeWell({ servers: { length }, dismissed }: Health): string
   return `All is well: every file is on ${length === 2 ? "both" : `all ${length}`} servers.`;
 }
 
+/** The copies that remain without one server. `others` are the servers that answer. */
+export function describeOthers(others: readonly Holding[]): string {
+  const whole = others.filter(({ has }) => has === "everything");
+  const [only] = whole;
+  if (whole.length > 1) return `${whole.length} other servers have every file.`;
+  if (only !== undefined) return `${only.name} has every file, and is the only full copy.`;
+  const states = others.slice(0, namedMax).map(({ name, text }) => `${name}: ${text}.`);
+  return ["Some files may be only on that server.", ...states].join(" ");
+}
+
+/**
+ * The advice for a server that is off. No other server knows how it was started, but a machine has only one service:
+ * servers that share a loopback address (`isLocal`) are usually started by hand.
+ */
+export function startStep({ isLocal }: { readonly isLocal: boolean }): string {
+  return isLocal
+    ? "Start the server again, with the same command as before"
+    : "Check that its machine is on and online, and start the server again. For a service: `sudo systemctl start ring`";
+}
+
 /** A sentence with the lasting flags that other servers have, and the server `self` lacks; none if there are none. */
 export function describeOthersFlags({ servers }: Health, self: string, { isHidden = false } = {}): string[] {
   const own = servers.find(({ id }) => id === self)?.flags ?? [];
@@ -55,7 +78,8 @@ export function describeOthersFlags({ servers }: Health, self: string, { isHidde
   return [`Other servers have flags that this one lacks: ${lacked.map((name) => `--${name}`).join(", ")}`];
 }
 
-function partsOf(step: string): Part[] {
+/** Divides a step into its texts and commands. */
+export function partsOf(step: string): (string | { code: string })[] {
   return step.split("`").map((text, index) => index % 2 === 0 ? text : { code: text }).filter((part) => part !== "");
 }
 

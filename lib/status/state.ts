@@ -7,7 +7,8 @@
  * least half of the ring is gone.
  */
 import { countText, sizeText } from "../runtime/counts.ts";
-import { type Health, namesOf, type Problem, stateOfProblem } from "./problems.ts";
+import { isLoopbackAddress } from "./members.ts";
+import { describeWell, type Health, type Holding, namesOf, type Problem, stateOfProblem } from "./problems.ts";
 import { formatMoment, formatPast } from "./units.ts";
 
 /** A text, a heading, a command, a link, or a button. */
@@ -32,6 +33,8 @@ export interface ServerFacts {
   state: "alive" | "joining" | "full" | "slow" | "dead" | "left";
   /** Whether it has the same files as the one that the page came from. */
   equality: Equality;
+  /** Whether it has every file, as the health says. */
+  has?: Holding["has"] | undefined;
   /** When it has stopped or left, in milliseconds since 1970. */
   since?: number;
   /** The address of its page. */
@@ -102,7 +105,7 @@ export const addRoute = "#/servers/add";
 const namedMax = 3;
 
 /** The command that starts a server that was installed as a service. */
-export const startCommand = "sudo systemctl start ring";
+const startCommand = "sudo systemctl start ring";
 
 export function describeState(facts: RingFacts): PageState {
   const { servers, health, past, now = Date.now() } = facts;
@@ -123,7 +126,7 @@ export function describeState(facts: RingFacts): PageState {
     const told = worst
       ? { why: [`${worst.title}. `, ...worst.why], names: worst.names, more: [worst, ...more] }
       : { why };
-    return { tone: "alarm", title, steps: alarmSteps, ...told };
+    return { tone: "alarm", title, steps: alarmSteps(servers), ...told };
   }
   if (worst !== undefined && (past === undefined || worst.tone === "warn")) return { ...worst, more };
   if (silent.length > 0) return { tone: "warn", title, why, links: [{ href: "#/servers", text: "See the servers" }] };
@@ -138,18 +141,28 @@ function describeProblem(problem: Problem, now: number): PageState {
   return { ...stateOfProblem(problem, now), names: (problem.names ?? problem.folders) && namesOf(problem) };
 }
 
-const alarmSteps: Part[][] = [
-  [{ strong: "Save a copy now" }, "All files of this server, as one archive.", {
-    action: "save",
-    text: "Download all",
-  }],
-  [
-    { strong: "Find what they share" },
-    "The cause is probably shared: check the network, the power and the provider’s account.",
-    { href: "#/servers", text: "See the servers" },
-  ],
-  [{ strong: "Start them again" }, "For a service, run this on each.", { command: startCommand }],
-];
+function alarmSteps(servers: readonly ServerFacts[]): Part[][] {
+  const isLocal = areLocal(servers);
+  return [
+    [{ strong: "Save a copy now" }, "All files of this server, as one archive.", {
+      action: "save",
+      text: "Download all",
+    }],
+    [
+      { strong: "Find what they share" },
+      isLocal
+        ? "They ran on this machine: their last lines of output say why they have stopped."
+        : "The cause is probably shared: check the network, the power and the provider’s account.",
+      { href: "#/servers", text: "See the servers" },
+    ],
+    [
+      { strong: "Start them again" },
+      ...isLocal
+        ? ["Use the same commands as before."]
+        : ["For a service, run this on each.", { command: startCommand }],
+    ],
+  ];
+}
 
 /** Guests cannot repair servers: they only learn whether their page works. */
 function describeForGuest({ silentSince }: RingFacts): State {
@@ -209,15 +222,18 @@ function describeSlow({ name, answerMs = 0 }: ServerFacts, live: readonly Server
   };
 }
 
-function describeAlone({ joinCommand }: RingFacts): State {
+function describeAlone({ joinCommand, servers }: RingFacts): State {
   const risk = "If this machine stops, so does everything on it.";
+  const how = areLocal(servers)
+    ? "Only this machine can reach the ring. To try a second server on it, run:"
+    : "To add a server, run on another machine:";
   return {
     tone: "late",
     isLasting: true,
     title: "1 server, and no second copy",
     ...(joinCommand === undefined
       ? { why: [risk], links: [{ href: addRoute, text: "Invite another server" }] }
-      : { why: [`${risk} To add a server, run on another machine:`], command: joinCommand }),
+      : { why: [`${risk} ${how}`], command: joinCommand }),
   };
 }
 
@@ -242,11 +258,21 @@ function describeCalm(
   const stored = files === 0 ? "No files" : files !== undefined && `${countText(files, "file")}${size}`;
   const dismissed = !!health?.dismissed && `You have dismissed ${countText(health.dismissed, "problem")}`;
   // The events of the servers may be newer than the health, and a dismissed problem may be about missing files.
-  if (health === undefined || members.some(({ state, equality }) => state !== "alive" || equality === "differs")) {
+  if (health?.servers.length !== count || members.some((member) => member.state !== "alive" || isInDoubt(member))) {
     return calm(`${count} of ${count} servers answer`, stored, dismissed);
   }
   if (files === 0) return calm(`${everyServer(count)} ready`, stored, dismissed);
-  return calm(`${everyServer(count)} up to date`, stored && `${stored}, the same on each`, dismissed);
+  return calm(`${everyServer(count)} up to date`, describeWell(health).slice(0, -1), stored);
+}
+
+/** Whether a server lacks files, or may lack some. */
+export function isInDoubt({ has = "everything", equality }: Pick<ServerFacts, "has" | "equality">): boolean {
+  return has !== "everything" || equality === "differs";
+}
+
+/** Whether only the machine of these servers can reach them. */
+function areLocal(servers: readonly ServerFacts[]): boolean {
+  return servers.every(({ address }) => isLoopbackAddress(address));
 }
 
 /** The beginning of a sentence about every server, with its verb. */

@@ -20,7 +20,7 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
   [
     { files: 393, condition: { since: { behind: 1 }, progress: { files: 393, ms: 393_000 } } },
     "behind",
-    "b:4043 is catching up, 393 of 600, about 4 min left",
+    "b:4043 is catching up, 393 of 600 files, about 4 min left",
     1,
   ],
   [{ completeness: lacks("a", 0) }, "behind", "b:4043 is catching up", 1],

@@ -24,7 +24,8 @@ function servers(count: number, change: (index: number) => Partial<Server> = () 
 }
 
 function healthWith(...problems: Problem[]): Health {
-  return { problems, dismissed: 0, servers: [] };
+  const servers = ["a", "b", "c"].map((id) => ({ id, name: id, has: "everything", text: "has every file" } as const));
+  return { problems, dismissed: 0, servers };
 }
 
 function problem(kind: string, title: string): Problem {
@@ -44,7 +45,11 @@ const silent = { state: "dead", since: now - 9 * minute } as const;
 const states: Record<string, readonly [Facts, string, string, string]> = {
   "all servers are equal": [
     { servers: servers(3), ...stored },
-    ...["calm", "All 3 servers are up to date", "5,238 files, 951 MB, the same on each."] as const,
+    ...[
+      "calm",
+      "All 3 servers are up to date",
+      "All is well: every file is on all 3 servers. 5,238 files, 951 MB.",
+    ] as const,
   ],
   "the health has a problem": [
     { servers: servers(3, (index) => index === 1 ? silent : {}), ...stored, health: healthWith(gone, behind) },
@@ -52,7 +57,7 @@ const states: Record<string, readonly [Facts, string, string, string]> = {
   ],
   "the owner has dismissed a problem": [
     { servers: servers(3), ...stored, health: { ...healthWith(), dismissed: 1 } },
-    ...["calm", "All 3 servers are up to date", "You have dismissed 1 problem."] as const,
+    ...["calm", "All 3 servers are up to date", "apart from 1 problem that you have dismissed."] as const,
   ],
   "one is silent, and the health does not have that yet": [
     { servers: servers(3, (index) => index === 1 ? silent : {}), ...stored },

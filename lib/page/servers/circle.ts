@@ -9,9 +9,13 @@ import type { Travel } from "../shared/travel.ts";
 import { describeServer, type ListedFacts as ServerFacts } from "./facts.ts";
 import { arcPath, clockwise, pointOf, round } from "../shared/geometry.ts";
 import { serverRoute } from "../route.ts";
+import { isInDoubt } from "../../status/state.ts";
 import { formatBriefly } from "../../status/units.ts";
 
 type Mark = { id: string; facts: ServerFacts; angle: number; radius: number; size: number; isLive: boolean };
+
+/** The facts that a disc shows. */
+type Marked = Pick<ServerFacts, "state" | "isOwn" | "equality" | "has" | "share">;
 
 /** Measures are in pixels. */
 interface CircleOptions {
@@ -43,7 +47,7 @@ const lettersMax = 18;
 /** The signs, as paths in a disc of 15 pixels. */
 const signs = {
   alive: "M-4.6 .4-1.4 3.6 4.8-3.4",
-  differs: "M-4 -1.8H4M-4 1.8H4",
+  lacking: "M0-4.6V1M0 4.4v.2",
   dead: "M-3.6-3.6 3.6 3.6M3.6-3.6-3.6 3.6",
   full: "M-4.6 0H4.6",
   slow: "M0-4.4V.6L3.4 2.6",
@@ -111,7 +115,9 @@ export class Circle {
     const shown = JSON.stringify([
       this.#width,
       chosen,
-      ...servers.map((server) => [server.id, server.address, server.name, server.isOwn, describeServer(server)]),
+      ...servers.map((
+        server,
+      ) => [server.id, server.address, server.name, server.isOwn, markOf(server), describeServer(server)]),
     ]);
     if (shown === this.#shown) return;
     this.#shown = shown;
@@ -205,9 +211,10 @@ export class Circle {
       const { facts } = mark;
       const { x, y } = pointOf(mark);
       setAttributes(root, {
-        class: ["server", facts.state, facts.isOwn && "own", facts.address === chosen && "chosen"].filter(Boolean).join(
-          " ",
-        ) + (mark.size < 7 ? " tiny" : ""),
+        class:
+          ["server", markOf(facts), facts.isOwn && "own", facts.address === chosen && "chosen"].filter(Boolean).join(
+            " ",
+          ) + (mark.size < 7 ? " tiny" : ""),
         ...(isSmall ? {} : {
           href: serverRoute(facts.address),
           "aria-label": `${facts.name} ${describeServer(facts)}`,
@@ -237,7 +244,7 @@ export class Circle {
     const reach = Math.max(...lines.map((line) => Math.sqrt(Math.max(0, radius ** 2 - (y + line - 4) ** 2)))) + 14;
     const from = isMiddle ? 0 : Math.sign(sine) * Math.max(reach - Math.abs(x), -size);
     const anchor = isMiddle ? "middle" : sine > 0 ? "start" : "end";
-    const isQuiet = this.#options.isTerse && facts.state === "alive" && facts.equality !== "differs";
+    const isQuiet = this.#options.isTerse && markOf(facts) === "alive";
     const texts = [shorten(facts.name), ...isQuiet ? [] : [describeServer(facts, formatBriefly)]];
     // A label with only the name is next to the disc.
     if (isQuiet && isUp) lines.shift();
@@ -311,10 +318,15 @@ export class Circle {
   }
 }
 
+/** Chooses the sign and the colour of a disc. Only a server with every file is green. */
+export function markOf(facts: Marked): keyof typeof signs {
+  return facts.state === "alive" && isInDoubt(facts) ? "lacking" : facts.state;
+}
+
 /** A disc with its sign, for lists and for the legend. */
-export function keyOf(facts: Pick<ServerFacts, "state" | "isOwn" | "equality" | "share">): SVGSVGElement {
+export function keyOf(facts: Marked): SVGSVGElement {
   const root = shape("svg", {
-    class: `server ${facts.state}${facts.isOwn ? " own" : ""}`,
+    class: `server ${markOf(facts)}${facts.isOwn ? " own" : ""}`,
     viewBox: "-11 -11 22 22",
     "aria-hidden": "true",
   });
@@ -324,11 +336,11 @@ export function keyOf(facts: Pick<ServerFacts, "state" | "isOwn" | "equality" | 
 
 /** @param options whether the disc can be touched, and whether there are many discs */
 function discOf(
-  { facts, size }: { facts: Pick<ServerFacts, "state" | "isOwn" | "equality" | "share">; size: number },
+  { facts, size }: { facts: Marked; size: number },
   { isTouched, isCrowded }: { isTouched: boolean; isCrowded: boolean },
 ): SVGPathElement[] {
-  const { state, equality, share = 0 } = facts;
-  const sign = signs[state === "alive" && equality === "differs" ? "differs" : state];
+  const { state, share = 0 } = facts;
+  const sign = signs[markOf(facts)];
   const scale = round(Math.min(1.1, size / (size < 9 ? 12 : 15)));
   return [
     ...(isTouched ? [shape("circle", { class: "reach", r: isCrowded ? size : 22 })] : []),

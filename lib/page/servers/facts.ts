@@ -69,6 +69,7 @@ function serversOf(ring: Ring, silentSince: number | undefined): ListedFacts[] {
   const answers = members.flatMap(({ id }) => ring.answerMs(id) ?? []).toSorted((a, b) => a - b);
   const usualMs = answers[Math.floor((answers.length - 1) / 2)] ?? 0;
   const ownAheadMs = ring.numbersOf(ownId)?.aheadMs ?? 0;
+  const isOwnInDoubt = ring.health?.servers.some(({ id, has }) => id === ownId && has !== "everything");
   return [...members.slice(start), ...members.slice(0, start)].map((member) => {
     const { id, address, web, page = web, relay } = member;
     const way = relay === undefined ? isHidden(address) && "only connects out" : `through ${relay}`;
@@ -94,8 +95,14 @@ function serversOf(ring: Ring, silentSince: number | undefined): ListedFacts[] {
       name: names.get(id) ?? address,
       isOwn,
       state,
-      // A server that has lost the content of a file still has its record, and so an equal digest.
-      equality: holding?.has === "part" ? "differs" : ring.equality(id),
+      // A server that has lost the content of a file still has its record, and so an equal digest. And the digests are
+      // compared with that of the page's server, which may be the one that lacks files.
+      equality: holding?.has === "part"
+        ? "differs"
+        : isOwnInDoubt && holding?.has === "everything"
+        ? "equal"
+        : ring.equality(id),
+      has: holding?.has,
       holding: holding?.text,
       ...(way && { way }),
       ...(since === undefined ? {} : { since }),
@@ -126,7 +133,7 @@ function shownState(state: ReturnType<typeof stateOf>, isSlow: boolean): ServerF
  * @param format formats the time when the server has stopped or left
  */
 export function describeServer(server: ServerFacts, format: (time: number) => string = formatMoment): string {
-  const { state, isOwn, equality, since, share, answerMs = 0 } = server;
+  const { state, isOwn, equality, has, since, share, answerMs = 0 } = server;
   const moment = since === undefined ? "" : ` since ${format(since)}`;
   switch (state) {
     case "dead":
@@ -140,6 +147,8 @@ export function describeServer(server: ServerFacts, format: (time: number) => st
     case "joining":
       return share === undefined ? "catching up" : `catching up, ${Math.floor(share * 100)} %`;
     case "alive":
+      if (has === "part") return "lacks files";
+      if (has === "unknown") return "may lack files";
       if (isOwn) return "shows this page";
       return { equal: "equal", differs: "not equal", changing: "storing", unknown: "answers" }[equality];
   }

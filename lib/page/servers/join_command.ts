@@ -1,12 +1,9 @@
 /** The join command, which starts another server of the ring on any machine. */
-import { type Member, splitAddress } from "../../status/members.ts";
+import { isLoopbackAddress, type Member, splitAddress } from "../../status/members.ts";
 import { localAddressOf } from "./local_address.ts";
 
 /** The default of `--ip` and `--prev-ip`. */
 const defaultIp = "127.0.1.1";
-
-/** Hosts that only the machine itself can reach. */
-const loopback = /^(127\.[0-9.]+|localhost|\[::1\])$/;
 
 /** The command that starts a server next to this one. It uses the same file names as the manual. */
 export function joinCommand({ address, web }: Member, { hasSecret = false, takesInvitations = false }: {
@@ -17,7 +14,7 @@ export function joinCommand({ address, web }: Member, { hasSecret = false, takes
 }): string {
   if (takesInvitations) return "ring server --join INVITATION";
   const { host, port } = splitAddress(localAddressOf(address));
-  const isNear = loopback.test(host);
+  const isNear = isLoopbackAddress(localAddressOf(address));
   return [
     "ring server",
     // The user has to fill in the IP address: the other servers must reach the new one, and the page cannot know it.

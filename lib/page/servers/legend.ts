@@ -5,17 +5,24 @@ import { keyOf } from "./circle.ts";
 export function showLegend(): void {
   const rows = [
     ["alive", "has the same files as the others"],
+    ["lacking", "lacks files, or may lack some"],
     ["joining", "catches up"],
     ["full", "is full"],
     ["slow", "answers slowly"],
     ["dead", "does not answer, but is still a member"],
     ["left", "has left the ring on request"],
   ] as const;
+  const key = { isOwn: false, equality: "equal", share: 0.6 } as const;
   find("legend", HTMLElement).replaceChildren(
     messageItem("CHECK: is the next server alive?", { isFile: false }),
     messageItem("FORWARD: a file goes to the next server", { isFile: true }),
     ...rows.map(([state, text]) =>
-      element("li", {}, keyOf({ state, isOwn: false, equality: "equal", share: 0.6 }), element("span", {}, text))
+      element(
+        "li",
+        {},
+        keyOf({ ...key, ...state === "lacking" ? { state: "alive", has: "part" } : { state } }),
+        element("span", {}, text),
+      )
     ),
   );
 }

@@ -10,12 +10,20 @@ import type { Panel } from "../controls/panel.ts";
 import { onPress } from "../controls/presses.ts";
 import { ask } from "../controls/question.ts";
 import { showDisk } from "./servers_view.ts";
-import { formatMs, serverName, startCommand } from "../../status/state.ts";
+import { readJson } from "../read_json.ts";
+import { isLoopbackAddress } from "../../status/members.ts";
+import { describeOthers, type Health, namesOf, partsOf, startStep } from "../../status/problems.ts";
+import { formatMs, isInDoubt, serverName } from "../../status/state.ts";
 import { capitalize, formatDuration } from "../../status/units.ts";
 import { localAddressOf } from "./local_address.ts";
 
 /** A clock counts as wrong if it differs by at least this time, in milliseconds. */
 const clockMs = 2000;
+
+/** A server that the user wants to remove. */
+type Dismissed = { id: string; address: string; name: string; isGone: boolean };
+
+type Question = Parameters<typeof ask>[0];
 
 /** Shows one server. */
 export class ServerPanel {
@@ -52,7 +60,7 @@ export class ServerPanel {
           element("dl", { class: "facts" }, ...items),
           this.#disk,
           this.#buttons(server),
-          ...(state === "dead" && !isOwn ? startHelp() : []),
+          ...(state === "dead" && !isOwn ? startHelp(server) : []),
         ],
       });
     }
@@ -65,10 +73,10 @@ export class ServerPanel {
     showDisk(this.#disk, server);
   }
 
-  #buttons({ address, name, state, isOwn, href }: ServerFacts): HTMLDivElement {
+  #buttons({ id, address, name, state, isOwn, href }: ServerFacts): HTMLDivElement {
     const isGone = state === "dead" || state === "left";
     const dismissal = element("button", { type: "button" }, isGone ? "Forget it" : "Let it leave");
-    onPress(dismissal, () => this.#dismiss({ address, name: serverName(name), isGone }));
+    onPress(dismissal, () => this.#dismiss({ id, address, name: serverName(name), isGone }));
     return element(
       "div",
       { class: "buttons" },
@@ -77,21 +85,9 @@ export class ServerPanel {
     );
   }
 
-  async #dismiss({ address, name, isGone }: { address: string; name: string; isGone: boolean }): Promise<void> {
-    const answer = await ask(
-      isGone
-        ? {
-          title: `Forget ${name}?`,
-          text:
-            "Do this only if it never comes back: the other servers stop waiting for it. If files are missing, restore them first.",
-          confirm: "Forget it",
-        }
-        : {
-          title: `Let ${name} leave the ring?`,
-          text: "It stops, and files that only it has leave with it. To bring it back, start it again.",
-          confirm: "Let it leave",
-        },
-    );
+  async #dismiss({ id, address, name, isGone }: Dismissed): Promise<void> {
+    const health = await readJson("health.json");
+    const answer = await ask(isGone ? askToForget({ id, name }, health) : askToLeave({ id, name }, health));
     if (answer === undefined) return;
     const query = new URLSearchParams({ member: address });
     const action = isGone ? "forget" : "leave";
@@ -102,9 +98,42 @@ export class ServerPanel {
   }
 }
 
+/** Warns, in the words of the health, unless another server has every file. */
+function askToForget({ id, name }: Pick<Dismissed, "id" | "name">, health: Health | undefined): Question {
+  const title = `Forget ${name}?`;
+  const others = health?.servers.filter((server) => server.id !== id) ?? [];
+  const effect = "Forget it only if it never comes back: the other servers stop waiting for it.";
+  if (others.some(({ has }) => has === "everything")) {
+    return { title, text: `${describeOthers(others)} ${effect}`, confirm: "Forget it" };
+  }
+  const names =
+    health?.problems.filter(({ server, folders }) => server === id && folders).flatMap(({ names: _, ...problem }) =>
+      namesOf(problem)
+    ) ?? [];
+  const risk = names.length === 0 ? describeOthers(others) : `Only that server has ${names.join(", ")}.`;
+  const advice = "First try to start it, or restore its files from a backup. Keep its data folder.";
+  return { title, text: `${risk} ${advice} ${effect}`, confirm: "Forget it anyway" };
+}
+
+/** The server refuses to leave with the only copies of files, as long as another server answers. */
+function askToLeave({ id, name }: Pick<Dismissed, "id" | "name">, health: Health | undefined): Question {
+  const others = health?.servers.filter((server) => server.id !== id) ?? [];
+  const copies = health?.servers.length === 1
+    ? "It is the only server: nobody can then reach its files."
+    : describeOthers(others);
+  return {
+    title: `Let ${name} leave the ring?`,
+    text: `It stops. ${copies} To bring it back, start it again.`,
+    confirm: "Let it leave",
+  };
+}
+
 function sentenceOf(server: ServerFacts): string {
   if (server.state !== "alive") {
     return `${capitalize(describeServer(server))}.`;
+  }
+  if (isInDoubt(server)) {
+    return `Answers, but ${server.has === "everything" ? "has other files" : describeServer(server)}.`;
   }
   return server.isOwn ? "Shows you this page." : "Answers.";
 }
@@ -140,7 +169,8 @@ function formatUptime(seconds: number): string {
   return days > 1 ? countText(days, "day") : formatDuration(seconds * 1000);
 }
 
-function startHelp(): HTMLElement[] {
-  const text = "To start it again, run this on its machine:";
-  return [element("p", { class: "small soft" }, text), copyLine(startCommand)];
+function startHelp({ address }: ServerFacts): HTMLElement[] {
+  return partsOf(startStep({ isLocal: isLoopbackAddress(address) })).map((part) =>
+    typeof part === "string" ? element("p", { class: "small soft" }, part) : copyLine(part.code)
+  );
 }

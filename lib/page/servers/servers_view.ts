@@ -1,7 +1,7 @@
 /** Shows the servers as a circle, and as a list that begins with those that have problems. */
 import { sizeText } from "../../runtime/counts.ts";
 import { oldServers } from "../../status/releases.ts";
-import { Circle, keyOf } from "./circle.ts";
+import { Circle, keyOf, markOf } from "./circle.ts";
 import { element, find, setAttributes, setText } from "../shared/element.ts";
 import { describeServer, type ListedFacts as ServerFacts } from "./facts.ts";
 import { showInvitation } from "./invitation.ts";
@@ -9,7 +9,7 @@ import { serverRoute } from "../route.ts";
 import { formatMs } from "../../status/state.ts";
 
 /** The order of the list, by state. */
-const order = ["dead", "full", "slow", "joining", "alive", "left"];
+const order = ["dead", "full", "slow", "joining", "lacking", "alive", "left"];
 
 /** The bar shows a warning if more than this share of the room is used. */
 const tightShare = 0.9;
@@ -36,7 +36,7 @@ export class ServersView {
   show(servers: readonly ServerFacts[], chosen: string): void {
     const live = servers.filter(({ state }) => state !== "dead" && state !== "left").length;
     this.circle.show(servers, { title: `${live} of ${servers.length}`, text: "answer", chosen });
-    const sorted = servers.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
+    const sorted = servers.toSorted((a, b) => order.indexOf(markOf(a)) - order.indexOf(markOf(b)));
     const old = oldServers(servers);
     const rows = sorted.map((server) => {
       const row = this.#rows.get(server.id) ?? new ServerRow();
@@ -62,8 +62,8 @@ class ServerRow {
   #sign = "";
 
   show(server: ServerFacts, { isChosen, isOld }: { isChosen: boolean; isOld: boolean }): void {
-    const { name, address, state, isOwn, equality, share, answerMs, holding } = server;
-    const sign = [state, isOwn, equality, share].join();
+    const { name, address, state, isOwn, share, answerMs, holding } = server;
+    const sign = [markOf(server), isOwn, share].join();
     if (sign !== this.#sign) this.#key.replaceChildren(keyOf(server));
     this.#sign = sign;
     const answer = state === "alive" && answerMs !== undefined && formatMs(answerMs);
@@ -71,7 +71,8 @@ class ServerRow {
     setAttributes(this.#link, { href: serverRoute(address), "aria-current": isChosen && "true" });
     setText(this.#name, name);
     // The page's own words for these states are about files, which the health knows better.
-    const isReplaced = state === "joining" || (state === "alive" && !isOwn) || holding?.startsWith(state);
+    const isReplaced = state === "joining" || markOf(server) === "lacking" || (state === "alive" && !isOwn) ||
+      holding?.startsWith(state);
     const seen = !(holding && isReplaced) && describeServer(server);
     const notes = [seen, state !== "dead" && holding, answer, server.way, isOld && `old release ${server.version}`];
     setText(this.#said, notes.filter(Boolean).join(" · "));

@@ -12,7 +12,7 @@ Deno.test({
       ring.servers[1]!.lost = ["photos/00001.jpg", `<b>${"long".repeat(40)}.txt`];
       await watched.waitForText("#state.warn h1", ":4044 has lost 2 files");
       assertEquals(await page.locator("#state .why .named").allTextContents(), ring.servers[1]!.lost);
-      await watched.waitForCount("#picture .server[aria-label='4044 not equal']", 1);
+      await watched.waitForCount("#picture .server[aria-label='4044 lacks files']", 1);
       await page.click("#state summary:has-text('What to do')");
       await page.getByText("ring restore / --lost --from BACKUP").waitFor();
 

@@ -208,7 +208,7 @@ testWithServers(
     const full = await startServer({ ip, port: 0, previous, bytesMax: 500, notify: servers.notify, ...secret });
     try {
       await eventually(() => /is full/.test(servers.webhook.texts.join()), { what: "a message" });
-      assertMatch((await owner.run("status")).output, /^server .*: full, 0 of 1$/m);
+      assertMatch((await owner.run("status")).output, /^server .*: full, 0 of 1 file$/m);
     } finally {
       await full.stop();
     }
