@@ -101,6 +101,7 @@ await loadPart({
   "tests/page/page_test.ts": () => import("../page/page_test.ts"),
   "tests/page/photo_dates_test.ts": () => import("../page/photo_dates_test.ts"),
   "tests/page/reach_test.ts": () => import("../page/reach_test.ts"),
+  "tests/page/reasons_test.ts": () => import("../page/reasons_test.ts"),
   "tests/protocol/change_list_test.ts": () => import("../protocol/change_list_test.ts"),
   "tests/protocol/checksum_test.ts": () => import("../protocol/checksum_test.ts"),
   "tests/protocol/internal_files/mount_test.ts": () => import("../protocol/internal_files/mount_test.ts"),
