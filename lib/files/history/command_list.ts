@@ -10,6 +10,7 @@ import type { LoggedCommand } from "../../protocol/requests.ts";
 import { logNamesMax } from "../../protocol/wire/history_messages.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
+import { BoundedMap } from "../../runtime/bounded_map.ts";
 
 /**
  * How far the clocks of clients and servers may differ, in milliseconds. With a greater difference, the log may count
@@ -26,6 +27,9 @@ const unnamedPauseMs = 10_000;
 /** After so many writes of other commands in a row, no command is searched for before the time in its ID. */
 const unlistedMax = 256;
 
+/** How many names are remembered to count a file once that was saved again. */
+const putNamesMax = 1000;
+
 /** Groups writes by their commands, for one page of the log. */
 export class CommandList {
   readonly list: LoggedCommand[] = [];
@@ -34,6 +38,8 @@ export class CommandList {
   #unlisted = 0;
   /** The fact of the last move of each command, by its ID. */
   readonly #moves = new Map<string, Move>();
+  /** The last files that were put, each after the index of its command. A program may save a file many times. */
+  readonly #putNames = new BoundedMap<string, true>(putNamesMax);
 
   constructor(max: number) {
     this.#max = max;
@@ -66,16 +72,18 @@ export class CommandList {
       return true;
     }
     const folder = folderWith(record.name, known?.names.length ? known.folder ?? "" : record.name);
-    const isPicture = !record.deleted && record.contentType.startsWith("image/");
+    const isPut = !record.deleted && !this.#putNames.has(`${at} ${record.name}`);
+    if (!record.deleted) this.#putNames.set(`${at} ${record.name}`, true);
+    const isPicture = isPut && record.contentType.startsWith("image/");
     const pictures = (known?.pictures ?? 0) + (isPicture ? 1 : 0);
     const isAdopted = factOf(record, "adopted") && commandKindOf({ what }).type === "deploy";
     const adopted = (known?.adopted ?? 0) + (isAdopted ? 1 : 0);
     const replaced = (known?.replaced ?? 0) + (hasReplaced ? 1 : 0);
     this.list[at] = {
       ...origin,
-      put: (known?.put ?? 0) + (record.deleted ? 0 : 1),
+      put: (known?.put ?? 0) + (isPut ? 1 : 0),
       deleted: (known?.deleted ?? 0) + (record.deleted ? 1 : 0),
-      names: [record.name, ...(known?.names ?? [])].slice(0, logNamesMax),
+      names: [...isPut || record.deleted ? [record.name] : [], ...known?.names ?? []].slice(0, logNamesMax),
       ...(folder === "" ? {} : { folder }),
       ...(pictures === 0 ? {} : { pictures }),
       ...(replaced === 0 ? {} : { replaced }),
