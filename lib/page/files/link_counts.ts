@@ -3,6 +3,9 @@ import type { Share } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
 import { readJson } from "../read_json.ts";
 
+/** The shortest and the longest time until the links are read again, in milliseconds. */
+const askMs = { min: 5000, max: 60 * 60_000 };
+
 /** The folder or the file of a link. */
 export function placeOf({ read, write, add = [], files = [] }: Share): string {
   return [...read, ...write, ...add, ...files][0]?.normalize() ?? "";
@@ -13,6 +16,7 @@ export class LinkCounts {
   #links: Share[] = [];
   /** Counts the requests: the answer to an earlier one may arrive later. */
   #requests = 0;
+  #expiry: ReturnType<typeof setTimeout> | undefined;
   #onChange;
 
   constructor(onChange: () => void) {
@@ -23,9 +27,12 @@ export class LinkCounts {
     const request = ++this.#requests;
     const { shares } = await readJson("shares.json") ?? {};
     const links = shares?.filter(({ isLink }) => isLink);
-    if (links === undefined || request < this.#requests || JSON.stringify(links) === JSON.stringify(this.#links)) {
-      return;
-    }
+    if (links === undefined || request < this.#requests) return;
+    // No event reports that a link has expired.
+    const leftMs = links.reduce((min, { until = Infinity }) => Math.min(min, until - Date.now()), askMs.max);
+    clearTimeout(this.#expiry);
+    this.#expiry = setTimeout(() => this.load(), Math.max(askMs.min, leftMs));
+    if (JSON.stringify(links) === JSON.stringify(this.#links)) return;
     this.#links = links;
     this.#onChange();
   }

@@ -10,6 +10,7 @@ import { type Answer, beginCommand, call, changeBack, type Done } from "../comma
 import { icon } from "../controls/icon.ts";
 import { ask } from "../controls/question.ts";
 import type { Ring } from "../servers/ring.ts";
+import { followChanges, reportChange } from "../changes.ts";
 import { element, find } from "../shared/element.ts";
 import { TrashList } from "./trash_list.ts";
 import { countDeleted, type Deleted } from "./deleted_folders.ts";
@@ -69,6 +70,7 @@ class TrashDialog {
     this.#empty.hidden = page.ring.status?.rights !== undefined;
     this.#close.addEventListener("click", () => this.#dialog.close());
     this.#dialog.addEventListener("close", () => this.#dialog.remove());
+    followChanges(["file", "folder", "past"], () => this.#follow(), this.#dialog);
   }
 
   open(): Promise<void> {
@@ -80,6 +82,19 @@ class TrashDialog {
     document.body.append(this.#dialog);
     this.#dialog.showModal();
     return this.#work(() => this.#load(this.#folder));
+  }
+
+  /** Lists the files again if another device has changed them. Never during a task: Empty purges what is listed. */
+  async #follow(): Promise<void> {
+    const answer = await call("deleted.json", { name: this.#folder });
+    if (this.#list.root.inert) return reportChange("file");
+    if ("error" in answer) return;
+    const { files, others, folders } = answer.json;
+    const listed = [...files, ...others, ...folders.filter(({ name }) => name !== this.#folder)];
+    const known = new Set(this.#files.map(({ name, deletion }) => deletion + name));
+    const isSame = listed.every(({ name, deletion }) => known.has(deletion + name)) &&
+      (answer.json.next !== undefined || listed.length === this.#files.length);
+    if (!isSame) await this.#work(() => this.#load(this.#folder));
   }
 
   /** Shows progress during a task, and then its sentence with the totals. */
