@@ -186,10 +186,11 @@ for (const id of ["who-access", "access-open"]) {
 }
 onPress(find("share", HTMLButtonElement), () => share({ name: files.folder }));
 onPress(find("download-all", HTMLButtonElement), () => download(files.wholeList));
-// A browser does not say why a download has failed, and a link may refuse some files.
+// A browser does not say why a download has failed.
 document.addEventListener("click", async ({ target }) => {
-  const anchor = target instanceof Element && ring.status?.isLink ? target.closest("a[download]") : null;
-  const said = anchor instanceof HTMLAnchorElement && await (await loadOnDemand()).refusalOf(anchor.href);
+  const anchor = target instanceof Element ? target.closest("a[download]") : null;
+  const said = anchor instanceof HTMLAnchorElement && await loadOnDemand()
+    .then(({ refusalOf }) => refusalOf(anchor.href), () => "Not downloaded: the server did not answer.");
   if (said) toast.show(said);
 });
 followChanges(["folder"], showReaders);
