@@ -25,7 +25,8 @@ export interface Audience {
 const ownerKinds: Readonly<Partial<Record<Topic, readonly (keyof typeof internalNames)[]>>> = {
   folder: ["mounts"],
   share: ["keys", "linkNotes", "linkMoves", "linkTimes", "logins", "computers", "computerUses", "invitations"],
-  past: ["deploys", "deployRecords", "previewNames", "lastCommands"],
+  // A preview is a staged list.
+  past: ["deploys", "deployRecords", "previewNames", "staged", "lastCommands"],
   status: ["mirrors", "dismissed", "certificates", "domains"],
 };
 
