@@ -11,7 +11,7 @@ export { FilePanel } from "./files/file_panel.ts";
 export { showFolderPicker } from "./files/folder_picker.ts";
 export { Gallery } from "./photos/gallery.ts";
 export { takeInbox } from "./uploads/inbox_dialog.ts";
-export { placeFiles } from "./uploads/dropped.ts";
+export { isSiteRoot, placeFiles } from "./uploads/dropped.ts";
 export { chooseFilesIn } from "./uploads/uploads.ts";
 export { withDates } from "./photos/photo_dates.ts";
 export { showPreview } from "./files/preview.ts";

@@ -297,8 +297,7 @@ async function beginUploads(chosen: readonly NamedFile[], folder: string): Promi
     if (ring.status !== undefined) break;
     await waitForLine();
   }
-  // With a site folder, the top is private, and no place for the files of a site.
-  const placed = parts.placeFiles(chosen, folder, { mayBeSite: folder !== "" || ring.status.site === undefined });
+  const placed = parts.placeFiles(chosen, folder, { mayBeSite: parts.isSiteRoot(folder, ring.status) });
   for (const named of placed) {
     if (place !== undefined && named.name.startsWith(place)) named.pathInLink = named.name.slice(place.length);
   }
