@@ -208,7 +208,11 @@ class Split {
         return await (verb === "putPassword" ? this.#put(side, `${folder}_headers`) : this.#deploy(side));
       case "open":
         if (rule === undefined) return;
-        for (const path of paths) this.#pageOf(path, pages.get(path) ?? "").isOpened = true;
+        for (const page of paths.map((path) => this.#pageOf(path, pages.get(path) ?? ""))) {
+          page.isOpened = true;
+          // This server cannot know a password that another side sets later.
+          page.closedAt.delete(side.actor.server);
+        }
         for (const [path, known] of this.#pages) {
           if (path.startsWith(folder)) { for (const page of known.values()) page.mayBeOpen = true; }
         }
