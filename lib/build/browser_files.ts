@@ -33,6 +33,7 @@ const labStyles = [
   "teaching/lab/page/lab.css",
   "teaching/lab/page/lesson.css",
   "teaching/lab/page/work.css",
+  "teaching/lab/page/legend.css",
 ];
 
 const makers = {

@@ -41,6 +41,14 @@ export class Chosen {
     this.#onAction = onAction;
   }
 
+  /** Scrolls to the panel: in a narrow window it is below the picture and its controls. */
+  reveal(): void {
+    const panel = this.#title.parentElement;
+    panel?.scrollTo(0, 0);
+    panel?.scrollIntoView({ block: "nearest" });
+  }
+
+  /** Shows a message in place of the server. The buttons below the picture stay. */
   showMessage(message: MemberMessage): void {
     this.#shown = "";
     setText(this.#timer, "");
@@ -65,7 +73,7 @@ export class Chosen {
     setText(this.#timer, due);
     const view = this.#read(run, server);
     const versions = versionsOf(run);
-    const text = JSON.stringify([view, controls, versions]);
+    const text = JSON.stringify([view, controls, versions, lastItem(run)]);
     if (text === this.#shown) return;
     this.#shown = text;
     setText(this.#title, `Server ${server.name}`);

@@ -4,6 +4,7 @@ import { element, find, setAttributes, setText } from "../../../page/shared/elem
 import { startTheme } from "../../../page/shared/theme.ts";
 import { confirmStart } from "../../../page/shared/too_old.ts";
 import type { MemberMessage } from "../../../ring/message.ts";
+import { filmPrefix } from "../../grade/film.ts";
 import { type Action, action } from "../action.ts";
 import { bugs, findBug } from "../bugs.ts";
 import { Course, lessonPrefix } from "../course.ts";
@@ -12,6 +13,7 @@ import type { Lesson } from "../lesson.ts";
 import { Timeline } from "../timeline.ts";
 import { ringsOf, viewOf } from "../view.ts";
 import { readWorkLink, workPrefix } from "../work.ts";
+import { AddressBar } from "./address_bar.ts";
 import { Chosen } from "./chosen.ts";
 import { copy } from "./clipboard.ts";
 import { openFilm } from "./film.ts";
@@ -49,7 +51,9 @@ class Lab {
   #course;
   #lesson;
   #handIn;
-  #isMessageShown = false;
+  #address = new AddressBar();
+  /** The message that is shown in place of the server, until the moment changes. */
+  #message: MemberMessage | undefined;
   /** Whether the time starts with the user's next action. */
   #isWaiting = false;
   /** Whether the user has switched on all controls in a lesson. */
@@ -65,10 +69,10 @@ class Lab {
     this.#course = course;
     this.#lesson = new LessonCard(course, {
       progress,
-      onOpen: (lesson) => this.#chooseLesson(lesson),
+      onOpen: (lesson) => this.#openLesson(lesson),
       onAnswer: () => this.#goOn(),
     });
-    this.#handIn = new HandIn(course, { progress, onForget: () => this.#chooseLesson(course.first) });
+    this.#handIn = new HandIn(course, { progress, onForget: () => this.#openLesson(course.first) });
     this.#stage = new Stage(find("picture", HTMLElement), {
       onFrame: (now) => this.#draw(now),
       onServer: (id) => this.#chooseServer(id),
@@ -109,7 +113,8 @@ class Lab {
     for (const [id, act] of Object.entries(clicks)) {
       find(id, HTMLButtonElement).addEventListener("click", act);
     }
-    this.#seekBar.addEventListener("input", () => this.#seek(Number(this.#seekBar.value)));
+    this.#seekBar.addEventListener("input", () => this.#seek(Number(this.#seekBar.value), { mayWait: true }));
+    this.#seekBar.addEventListener("change", () => this.#showAddress());
     this.#bugList.addEventListener("change", () => {
       const { experiment, now } = this.#timeline;
       this.open({ ...experiment, bug: this.#bugList.value }, now);
@@ -128,16 +133,19 @@ class Lab {
   #showMessage(message: MemberMessage): void {
     if (!this.#shows("time")) return;
     this.#pause();
-    this.#chosen.showMessage(message);
-    this.#isMessageShown = true;
+    this.#message = message;
+    this.#show();
+    this.#chosen.reveal();
   }
 
   /** Opens what the address of the page names: a lesson, an experiment or a student's work. */
   async openLink(): Promise<void> {
     const text = location.hash.slice(1);
+    // The page is loading again, for the film.
+    if (text.startsWith(filmPrefix)) return;
     try {
-      if (text.startsWith(workPrefix)) await this.#openWork(text);
-      else if (text.startsWith(lessonPrefix)) this.#openLesson(this.#course.lessonAt(text));
+      if (text.startsWith(workPrefix)) return await this.#openWork(text);
+      if (text.startsWith(lessonPrefix)) this.#openLesson(this.#course.lessonAt(text));
       else if (text === "") this.#openLesson(this.#course.first);
       else this.#openMoment(readLink(text));
     } catch (error) {
@@ -145,6 +153,7 @@ class Lab {
       this.#openLesson(this.#course.first);
       notify(`This link cannot be read: ${error.message}.`);
     }
+    this.#address.accept(this.#link);
   }
 
   async #openWork(text: string): Promise<void> {
@@ -156,10 +165,12 @@ class Lab {
   }
 
   #openMoment({ experiment, at }: Moment): void {
-    const hunt = this.#course.huntFor(experiment);
-    this.#lesson.show(hunt);
+    const { title, prediction } = this.#address.lesson ?? {};
+    const lesson = this.#course.all.find((each) => each.title === title) ?? this.#course.huntFor(experiment);
+    this.#begin(lesson, prediction);
     this.open(experiment, at);
-    this.#isWaiting = hunt !== undefined;
+    this.#isWaiting = lesson !== undefined;
+    if (!this.#shows("time") && this.#awaitsAnswer) this.#start();
   }
 
   /** Shows an experiment at a moment, and stops time. */
@@ -167,7 +178,6 @@ class Lab {
     this.#pause();
     closeReview();
     this.#timeline = new Timeline(experiment, at);
-    this.#clock = this.#timeline.now;
     this.#bugList.value = experiment.bug;
     const { subject } = experiment;
     const [servers, minCopies] = subject.type === "ring" ? [subject.servers, subject.minCopies] : [1, 1];
@@ -175,10 +185,8 @@ class Lab {
     this.#copies.replaceChildren(...counts.map((count) => element("option", { value: count }, `${count}`)));
     this.#copies.value = `${minCopies}`;
     this.#copies.disabled = subject.type !== "ring";
-    this.#isMessageShown = false;
-    notify("");
     this.#showControls();
-    this.#refresh();
+    this.#showMoment();
   }
 
   /** The controls of the open lesson; `undefined` for all. There are none until its question is answered. */
@@ -208,22 +216,31 @@ class Lab {
     document.body.classList.toggle("plain", !this.#shows("time"));
   }
 
-  /**
-   * Opens a lesson, and puts its link into the address of the page.
-   *
-   * @param lesson `undefined` for the user's own experiment
-   */
-  #chooseLesson(lesson: Lesson | undefined): void {
-    const link = lesson === undefined ? "ring=4" : this.#course.linkTo(lesson);
-    history.replaceState(null, "", `#${link}`);
-    this.#openLesson(lesson);
+  /** @param lesson `undefined` for the user's own experiment */
+  #openLesson(lesson: Lesson | undefined): void {
+    this.#begin(lesson);
+    this.open(lesson?.experiment ?? freshRing(), lesson?.at ?? 0);
+    this.#goOn();
   }
 
-  #openLesson(lesson: Lesson | undefined): void {
-    this.#lesson.show(lesson);
-    this.open(lesson?.experiment ?? freshRing(), lesson?.at ?? 0);
+  /** Shows the texts of a lesson, and forgets the choices of the previous one. */
+  #begin(lesson: Lesson | undefined, prediction?: string): void {
+    this.#lesson.show(lesson, prediction);
+    this.#server = "A";
     if (lesson !== undefined) this.#speed.value = `${lesson.speed}`;
-    this.#goOn();
+  }
+
+  /** The link of the shown moment. Until the run of a lesson has begun, that is the link of the lesson. */
+  get #link(): string {
+    const { experiment, now } = this.#timeline;
+    const { lesson } = this.#lesson;
+    const link = writeLink({ experiment, at: now });
+    return lesson !== undefined && link === writeLink(lesson) ? this.#course.linkTo(lesson) : link;
+  }
+
+  #showAddress({ mayWait = false } = {}): void {
+    const { lesson, prediction } = this.#lesson;
+    this.#address.show(this.#link, { lesson: lesson && { title: lesson.title, prediction }, mayWait });
   }
 
   /** Shows the controls for the next thing to do. Starts the time, if that is an experiment. */
@@ -239,14 +256,20 @@ class Lab {
     if (this.#timeline.run.isOver) return;
     this.#isPlaying = true;
     this.#isWaiting = false;
+    this.#message = undefined;
     // Screen readers cannot follow so many steps per second.
     setAttributes(find("told", HTMLElement), { "aria-live": "off" });
     this.#drawnAt = performance.now();
     setText(this.#play, "Pause");
-    this.#stage.run();
+    this.#refresh();
   }
 
   #pause(): void {
+    if (this.#isPlaying) {
+      this.#clock = this.#timeline.now;
+      this.#showAddress();
+      this.#refresh();
+    }
     this.#isPlaying = false;
     setAttributes(find("told", HTMLElement), { "aria-live": "polite" });
     setText(this.#play, "Play");
@@ -255,20 +278,19 @@ class Lab {
   #step(go: () => void): void {
     this.#pause();
     go();
-    this.#clock = this.#timeline.now;
-    this.#refresh();
+    this.#showMoment();
   }
 
-  #seek(at: number): void {
+  #seek(at: number, { mayWait = false } = {}): void {
     this.#timeline.seek(at);
-    this.#clock = this.#timeline.now;
-    this.#refresh();
+    this.#showMoment({ mayWait });
   }
 
   #perform(what: Action): void {
     const { end, now } = this.#timeline;
     const isDone = this.#timeline.perform(what);
     const hasDiscarded = isDone && end > now;
+    this.#showMoment();
     notify(
       !isDone
         ? "This action is not possible now."
@@ -276,8 +298,15 @@ class Lab {
         ? `You have changed the past: everything after ${formatTime(now)} was discarded.`
         : "",
     );
-    this.#clock = this.#timeline.now;
     if (isDone && (this.#isWaiting || !this.#shows("time"))) this.#start();
+  }
+
+  /** Shows the moment that the user has gone to, and nothing that belongs to the previous one. */
+  #showMoment({ mayWait = false } = {}): void {
+    this.#clock = this.#timeline.now;
+    this.#message = undefined;
+    notify("");
+    this.#showAddress({ mayWait });
     this.#refresh();
   }
 
@@ -293,6 +322,7 @@ class Lab {
       const passed = Math.min(frameMsMax, Math.max(0, now - this.#drawnAt));
       this.#clock += passed * Number(this.#speed.value);
       this.#timeline.seek(Math.floor(this.#clock));
+      this.#showAddress({ mayWait: true });
       if (this.#timeline.run.isOver) this.#pause();
     }
     this.#drawnAt = now;
@@ -309,12 +339,12 @@ class Lab {
     const timeline = this.#timeline;
     const { run } = timeline;
     this.#shownSteps = run.stepCount;
-    this.#stage.show(viewOf(run, this.#server));
-    this.#story.show(timeline);
+    // The chosen server may not have been added yet.
     const server = run.world.servers.find(({ name }) => name === this.#server) ?? run.world.servers[0];
-    if (server !== undefined && !this.#isMessageShown) {
-      this.#chosen.showServer(run, server, this.#controls);
-    }
+    this.#stage.show(viewOf(run, server?.name ?? ""));
+    this.#story.show(timeline);
+    if (server !== undefined) this.#chosen.showServer(run, server, this.#controls);
+    if (this.#message !== undefined) this.#chosen.showMessage(this.#message);
     this.#showCentre();
     showGuarantees(run);
     const isOver = run.isOver || timeline.experiment.subject.type === "seed";
@@ -324,11 +354,16 @@ class Lab {
     for (const id of ["add", "part", "mend"]) find(id, HTMLButtonElement).disabled = isOver;
     find("ended", HTMLElement).hidden = !run.isOver;
     // Without controls for the time, it passes only while a request waits for its answer.
-    if (!this.#shows("time") && run.answers.length >= run.actionsDone) this.#pause();
+    if (!this.#shows("time") && !this.#awaitsAnswer) this.#pause();
     if (!this.#lesson.judge(run)) return;
     // Pauses when the task of the lesson is done, so that the user can look at the result.
     this.#pause();
     this.#showControls();
+  }
+
+  get #awaitsAnswer(): boolean {
+    const { answers, actionsDone } = this.#timeline.run;
+    return answers.length < actionsDone;
   }
 
   #showTime(): void {
@@ -363,8 +398,10 @@ class Lab {
     const server = this.#timeline.run.world.servers.find(({ disk }) => disk.id === id);
     if (server === undefined) return;
     this.#server = server.name;
-    this.#isMessageShown = false;
-    this.#refresh();
+    this.#message = undefined;
+    this.#show();
+    // With all controls, the buttons of a server are in its panel.
+    if (this.#controls === undefined) this.#chosen.reveal();
   }
 
   /** The server after which a new one is started: the chosen one, if it runs. */
@@ -382,9 +419,8 @@ class Lab {
 
   async #copyLink(): Promise<void> {
     const { experiment, now } = this.#timeline;
-    const text = writeLink({ experiment, at: now });
-    history.replaceState(null, "", `#${text}`);
-    await copy(location.href, {
+    this.#showAddress();
+    await copy(new URL(`#${writeLink({ experiment, at: now })}`, location.href).href, {
       button: find("link", HTMLButtonElement),
       label: "Copy a link to this moment",
       otherwise: "It is in the address bar",

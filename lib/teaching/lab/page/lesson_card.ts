@@ -75,9 +75,18 @@ export class LessonCard {
     return this.#attempt?.phase;
   }
 
-  /** @param lesson `undefined` for the user's own experiment */
-  show(lesson: Lesson | undefined): void {
+  /** The answer that the student has given before the run. */
+  get prediction(): string | undefined {
+    return this.lesson?.asksAfter ? undefined : this.#attempt?.answers[0];
+  }
+
+  /**
+   * @param lesson `undefined` for the user's own experiment
+   * @param prediction if the student has made one already
+   */
+  show(lesson: Lesson | undefined, prediction?: string): void {
     this.#attempt = lesson && new Attempt(lesson);
+    if (prediction !== undefined) this.#attempt?.answer(prediction);
     this.#list.value = `${lesson === undefined ? -1 : this.#course.all.indexOf(lesson)}`;
     const { title, text, task } = lesson ?? freeWords;
     setText(find("lesson-title", HTMLElement), title);

@@ -125,7 +125,8 @@ export class Picture {
 
   #draw(now: number): void {
     const seconds = Math.min(0.1, Math.max(0, now - this.#lastTime) / 1000);
-    this.#lastTime = now;
+    // Cleared first: `onFrame` may change the picture, and ask for another frame.
+    this.#isRunning = false;
     const share = this.isStill ? 1 : 1 - Math.exp(-glideRate * seconds);
     let isMoving = false;
     for (const [id, mark] of this.#byId) {
@@ -134,8 +135,8 @@ export class Picture {
     }
     this.#drawArcs();
     isMoving = this.#onFrame(now) || isMoving;
-    if (isMoving) requestAnimationFrame((next) => this.#draw(next));
-    else this.#isRunning = false;
+    if (isMoving) this.run();
+    this.#lastTime = now;
   }
 
   #remove(id: string, mark: ServerMark): void {

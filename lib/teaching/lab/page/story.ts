@@ -5,7 +5,7 @@ import type { Timeline } from "../timeline.ts";
 import { colourOf } from "../versions.ts";
 import type { Happening } from "../watcher.ts";
 
-/** The most entries that are shown, and the most marks. */
+/** The most entries that are shown before the moment and after it, and the most marks. */
 const entriesMax = 80;
 const marksMax = 400;
 
@@ -29,11 +29,13 @@ export class Story {
     setAttributes(this.#step, { class: last?.tone === "bad" ? "quiet bad" : "quiet" });
     this.#showMarks(timeline, story);
     const past = story.filter(({ at }) => run.sinceBegin(at) <= now).length;
-    const key = `${story.length} ${past} ${story.at(-1)?.at}`;
+    // After a jump back, the events to come must not push out those of this moment.
+    const shown = story.slice(Math.max(0, past - entriesMax), past + entriesMax);
+    const key = JSON.stringify([past, run.sinceBegin(0), shown]);
     if (key === this.#shown) return;
     this.#shown = key;
     const focused = document.activeElement?.getAttribute("data-entry");
-    const entries = story.slice(-entriesMax).reverse().map((happening) => this.#entry(timeline, happening));
+    const entries = shown.reverse().map((happening) => this.#entry(timeline, happening));
     this.#list.replaceChildren(...entries);
     const again = focused && this.#list.querySelector(`[data-entry="${focused}"]`);
     if (again instanceof HTMLElement) again.focus({ preventScroll: true });
