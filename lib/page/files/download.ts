@@ -35,9 +35,13 @@ export async function startDownload(names: readonly string[]): Promise<string | 
   return [files > 0 && begun, refused > 0 && left].filter(Boolean).join(" ");
 }
 
-/** Returns a sentence if the link of a guest refuses a file. */
+/** Returns a sentence if the server does not send a file, for example because it is missing, or a link refuses it. */
 export async function refusalOf(url: string): Promise<string | undefined> {
-  if (!("link" in document.body.dataset)) return undefined;
-  const answer = await fetch(url, { headers: { "Range": "bytes=0-0" } }).catch(() => undefined);
-  return answer?.status === 403 ? `Not downloaded: ${reasonIn(403, await answer.text())}.` : undefined;
+  // The page cannot follow a redirect to the port of the files.
+  const init = { headers: { "Range": "bytes=0-0" }, redirect: "manual", cache: "no-store" } as const;
+  const answer = await fetch(url, init).catch(() => undefined);
+  if (answer === undefined) return "Not downloaded: the server did not answer.";
+  // An empty file has no first byte.
+  if (answer.status < 400 || answer.status === 416) return void answer.body?.cancel();
+  return `Not downloaded: ${reasonIn(answer.status, await answer.text())}.`;
 }
