@@ -25,11 +25,11 @@ export async function startDownload(names: readonly string[]): Promise<string | 
   // A browser does not say why a download has failed, so the page asks first.
   const answer = await call("zip", {}, { body: names.join("\n") });
   if ("error" in answer) return `Not downloaded: ${answer.error}.`;
-  const { selection, files, refused, bytes } = answer.json;
+  const { selection, files, folders, refused, bytes } = answer.json;
   const named = new URLSearchParams(names.map((name) => ["name", name]));
   const query = `${named}`.length <= queryLengthMax ? named : new URLSearchParams({ selection: selection ?? "" });
   query.set("zone", Intl.DateTimeFormat().resolvedOptions().timeZone);
-  if (files > 0) element("a", { href: ringUrl(home, `zip?${query}`), download: "" }).click();
+  if (files + folders > 0) element("a", { href: ringUrl(home, `zip?${query}`), download: "" }).click();
   const begun = `Downloading ${countText(files, "file")}, ${sizeText(bytes)}.`;
   const left = `Left out: ${countText(refused, "file")} that may say where they were taken.`;
   return [files > 0 && begun, refused > 0 && left].filter(Boolean).join(" ");
