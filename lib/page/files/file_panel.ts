@@ -51,27 +51,37 @@ export class FilePanel {
     this.#actions = actions;
   }
 
-  /** @param entry the entry of the file in the list; absent if the list does not have it */
+  /**
+   * Shows a file, or reads its readers and its versions again.
+   *
+   * @param entry the entry of the file in the list; absent if the list does not have it
+   */
   async show(name: string, entry?: Entry): Promise<void> {
     // The status has the address of the site, and says whether this user may see older versions.
     if (this.#ring.status === undefined) await this.#ring.loadStatus();
     const file = entry ?? await findFile(name);
     // The user may have chosen another file meanwhile. This also happens when a file is renamed.
     if (!isChosen(name)) return;
-    const shown = JSON.stringify([name, file]);
-    if (this.#panel.isOpen && shown === this.#shown) return;
+    const { status } = this.#ring;
+    const content = file && [file.sha256 ?? file.etag, file.modified, file.contentType, file.isUnavailable];
+    const shown = JSON.stringify([name, content, publicUrl(name, status)]);
+    const isSame = this.#panel.isOpen && shown === this.#shown;
     this.#shown = shown;
     if (name !== this.#name) this.#versions = [];
     this.#name = name;
     this.#file = file;
-    this.#seen = undefined;
-    if (file !== undefined) this.#render();
-    const { status } = this.#ring;
+    if (isSame) this.showReaders();
+    else this.#seen = undefined;
+    if (file !== undefined && !isSame) this.#render();
     const versions = status?.needsLogin || !mayChange(status, name) ? [] : await readVersions(name);
     if (this.#shown !== shown || !isChosen(name)) return;
+    if (isSame && this.#panel.isOpen && JSON.stringify(versions) === JSON.stringify(this.#versions)) return;
     this.#versions = versions;
+    // A purge may have removed the version that is shown.
+    const wasSeen = this.#seen;
+    this.#seen = versions.find(({ stamp }) => stamp === wasSeen?.stamp);
     // Keeps the preview: rendering it again would reload a page in it.
-    if (file === undefined) this.#render();
+    if (file === undefined || (wasSeen && !this.#seen)) this.#render();
     else this.#showVersions();
   }
 
