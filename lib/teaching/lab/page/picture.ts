@@ -12,8 +12,8 @@ import { ServerMark } from "./server_mark.ts";
 /** The speed of moving servers, per second: they go two thirds of their way in a fifth of a second. */
 const glideRate = 5;
 
-/** In a circle below this radius, in pixels, the texts in the middle are smaller. */
-const smallRadius = 125;
+/** In a circle below this radius, in pixels, the texts in the middle are smaller, to fit between stopped servers. */
+const smallRadius = 150;
 
 /** Draws servers on a circle; `travels` is the spot for messages. */
 export class Picture {
