@@ -56,7 +56,9 @@ export class TrashList {
     const bytes = files.reduce((sum, { size }) => sum + size, 0);
     const facts = [dayOf(files[0]?.deleted ?? ""), countDeleted(files), ...bytes > 0 ? [sizeText(bytes)] : []];
     const header = element("div", { class: "deleted-folder" }, title, button);
-    if (files[0]?.name === name) return element("li", {}, header, element("p", { class: "soft" }, facts.join(" · ")));
+    if (files[0]?.name === name) {
+      return element("li", {}, header, element("small", { class: "soft" }, `${facts[0]} · empty`));
+    }
     const details = element("details", {}, element("summary", { class: "soft" }, facts.join(" · ")));
     const render = (file: Deleted) => this.#row(file, file.name.slice(name.length));
     const fill = () => details.append(...this.#listOf(files, { key: name, noun: "file", render }));

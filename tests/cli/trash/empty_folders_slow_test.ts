@@ -22,7 +22,7 @@ testWithoutSite("empty folders come back from the trash, until they are purged",
   await owner.run("move d/ m/");
   await owner.run("delete m/ lone/");
   assertMatch((await owner.run("list --deleted")).output, /^1 B .* m\/a\nempty .* lone\/\nempty .* m\/e\/\n/);
-  assertStringIncludes((await owner.run("restore lone --deleted --yes")).output, "1 folder restored");
+  assertStringIncludes((await owner.run("restore lone --deleted")).output, "1 folder restored");
   await owner.run("restore m/ --deleted --yes");
   assertEquals(await marked(owner), ["lone/", "m/e/"]);
   await owner.run("delete lone/");
@@ -58,6 +58,21 @@ testWithoutSite(
     assertEquals(await marked(owner), ["d/", "d/late/"]);
   },
 );
+
+testWithoutSite("the undo of a move leaves the files that were moved again, and makes no twin", async (owner) => {
+  await put(owner, { "one/a": "a", "one/b": "b", "x/a": "xa", "x/b": "xb" });
+  const lastId = async () => JSON.parse((await askPage(owner, "GET log.json")).text).commands[0].id;
+  await owner.run("move one/ uno/");
+  const whole = await lastId();
+  await owner.run("move uno/ dos/");
+  await owner.run("delete dos/b");
+  await assertRejects(() => owner.run(`undo ${whole}`), Error, "undo the later move first");
+  await owner.run("move x/ y/");
+  const part = await lastId();
+  await owner.run("move y/b z");
+  assertEquals(JSON.parse((await askPage(owner, `POST undo?id=${part}`)).text).names, ["y/b"]);
+  assertEquals(await owner.names(), ["dos/a", "x/a", "z"]);
+});
 
 testWithoutSite("more empty folders than fit into a page all come back", async (owner) => {
   const folders = Array.from({ length: pageRecordsMax + 2 }, (_, index) => `d/${index}/`);
