@@ -62,7 +62,8 @@ export class Undoing {
 
   async #restoreTo(at: number, folder: string): Promise<boolean> {
     const plan = await restoreAll(at, { folder, isDryRun: true });
-    if ("error" in plan || plan.done.restored + plan.done.deleted === 0) {
+    const { restored, deleted, restoredFolders, deletedFolders } = "done" in plan ? plan.done : {};
+    if ("error" in plan || !(restored || deleted || restoredFolders || deletedFolders)) {
       this.#show(plan);
       return false;
     }
@@ -107,6 +108,8 @@ export function describePlan(plan: Undone): string {
   const effects = [
     deleted && `deletes ${nameFiles(deleted, planned.deleted)}`,
     restored && `restores ${nameFiles(restored, planned.restored)}`,
+    plan.deletedFolders && `deletes ${countText(plan.deletedFolders, "empty folder")}`,
+    plan.restoredFolders && `restores ${countText(plan.restoredFolders, "empty folder")}`,
     moved && `moves ${countText(moved, "file")} back`,
     edited && `also reverts the later edits of ${nameFiles(edited, planned.edited)}`,
     kept && `does not change ${nameFiles(kept, names)}`,
