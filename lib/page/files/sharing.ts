@@ -7,6 +7,7 @@ import { call, serverTime, takeLinkNews } from "../command.ts";
 import { icon } from "../controls/icon.ts";
 import { linkLine } from "../controls/link_line.ts";
 import { onPress, whileBusy } from "../controls/presses.ts";
+import { followChanges } from "../changes.ts";
 import { element, setText } from "../shared/element.ts";
 import { placeOf } from "./link_counts.ts";
 import { lastPart } from "./names.ts";
@@ -177,8 +178,10 @@ export async function openSharing(
   }
 
   async function load(): Promise<void> {
-    const { shares = [], ended = [], expired = [], place: found = facts, bytes } =
-      await readJson("shares.json", placeQuery) ?? {};
+    const answer = await readJson("shares.json", placeQuery);
+    // The same links are not rendered again, so that no click is lost.
+    if (shown === (shown = `${JSON.stringify(answer)}`)) return;
+    const { shares = [], ended = [], expired = [], place: found = facts, bytes } = answer ?? {};
     facts = { ...found, bytes };
     access.show(facts);
     show(facts);
@@ -193,12 +196,16 @@ export async function openSharing(
     onLinks();
   }
 
+  let shown = "";
   let loading = load();
   await loading;
   // Another button may have opened one while the links were read.
   if (document.querySelector("dialog.share") !== null) return;
   document.body.append(dialog);
   dialog.showModal();
+  followChanges(["folder", "share"], () => loading = load(), dialog);
+  // On a phone, the button may be far below the answer.
+  new MutationObserver(() => result.scrollIntoView({ block: "nearest" })).observe(result, { childList: true });
   showForm(list.childElementCount === 0);
 }
 
