@@ -145,7 +145,10 @@ export async function send(
     }
     const news = reply.headers.get("Ring-Links");
     // In the document, as the parts that are loaded later have copies of this module.
-    if (news !== null) document.body.dataset.news = `${takeLinkNews()}. ${decodeURIComponent(news)}`;
+    if (news !== null) {
+      const sentences = decodeURIComponent(news).split(". ").map((sentence) => inPageWords(sentence));
+      document.body.dataset.news = [takeLinkNews(), ...sentences].join(". ");
+    }
     if (reply.ok) return { reply };
     return { error: reasonIn(reply.status, await reply.text()), status: reply.status };
   } catch (error) {

@@ -1,6 +1,6 @@
 /** The questions, messages and History of the web UI say only what the server has answered. */
 import { assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
-import { chosenFile, startAlbum } from "./album.ts";
+import { chosenFile, startAlbum, startWithoutSite } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { sendAsOwner } from "./owner.ts";
 import { openAsOwner, showChange } from "./owner_page.ts";
@@ -145,3 +145,16 @@ for (const [layout, withScene] of bothScenes) {
       }),
   });
 }
+
+Deno.test({
+  name: "where the site is /, Share says that strangers may list a public folder",
+  ...needsBrowser(),
+  async fn() {
+    await using album = await startWithoutSite();
+    await album.ask("PUT docs/a.txt", "a");
+    await using owner = await openAsOwner(await openBrowser(), album);
+    await owner.go("docs/");
+    await owner.page.click("#share");
+    await owner.watched.waitForText("dialog.share", "strangers may be able to list the names");
+  },
+});

@@ -5,6 +5,7 @@ import { Machine } from "../ring_process.ts";
 import { pageOrigin, webOrigin } from "../web_front.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { fetchAsOwner, loginLink, saveSecret, secretFlags, siteFlags } from "./owner.ts";
+import { withScene } from "./scene.ts";
 import { WatchedPage } from "./watched_page.ts";
 
 for (const hasSecret of [true, false]) {
@@ -102,3 +103,17 @@ for (const hasSecret of [true, false]) {
     },
   });
 }
+
+Deno.test({
+  name: "the page's own server loses its green mark with a file, and the others keep theirs",
+  ...needsBrowser(),
+  fn: () =>
+    withScene({ servers: 3, files: 3 }, async (ring, watched) => {
+      await watched.page.click("#tabs a:text('Servers')");
+      await watched.page.waitForSelector("#state .server.own.alive", { state: "attached" });
+      ring.servers[0]!.lost = ["photos/00001.jpg"];
+      await watched.waitForText("#servers-picture .server.own.lacking", "lacks files");
+      assertEquals(await watched.page.locator(".server.own.alive").count(), 0);
+      assertEquals(await watched.page.locator("#servers-list .server.alive").count(), 2);
+    }),
+});
