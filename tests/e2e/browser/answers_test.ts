@@ -88,6 +88,11 @@ Deno.test({
       await watched.waitForText("#panel pre", "save 1.");
     });
 
+    await step("History counts a file once, however often it was saved", async () => {
+      await page.click("#tabs a:text('History')");
+      await watched.waitForText("#history-list", "added docs/a.txt");
+    });
+
     await step("the refusal of a name says what is wrong with it", async () => {
       await owner.go("docs/a.txt");
       await page.click("#panel [aria-label='Rename or move']");
