@@ -51,12 +51,15 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
   const count = entry.since === undefined ? countOf(entry) : `${entry.since} since`;
   const what = !isSearch || inFolder === "" ? count : `in ${inFolder}`;
   const state = entry.isUnavailable && "missing";
-  const place = [!thumbnail && what, access, state].filter(Boolean).join(" · ");
+  // A long line loses its end, and the folder of a result can be long.
+  const lineOf = (...facts: (string | false)[]) =>
+    (isSearch ? [state, access, ...facts] : [...facts, access, state]).filter(Boolean).join(" · ");
+  const place = lineOf(!thumbnail && what);
   // An older version of a file opens in a new tab, not in the panel.
   const target = at === undefined || isFolder(entry)
     ? { href: fileRoute(name) }
     : { href: url, target: "_blank", rel: "noopener" };
-  const meta = [what, links === "" && shownSize, links === "" && age, access, state].filter(Boolean).join(" · ");
+  const meta = lineOf(what, links === "" && shownSize, links === "" && age);
   const link = element(
     "a",
     { ...target, title: text },

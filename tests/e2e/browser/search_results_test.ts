@@ -10,7 +10,7 @@ import { WatchedPage } from "./watched_page.ts";
 /** Each result as its name, and the word for its readers. */
 async function resultsOf({ page }: WatchedPage): Promise<string[]> {
   return await page.evaluate(`[...document.querySelectorAll("#files-body tr[data-name]")].map((row) =>
-    row.dataset.name + " " + (/private|public|password/.exec(row.querySelector(".path")?.textContent) ?? ""))`);
+    row.dataset.name + " " + (/^(?:private|public|password)/.exec(row.querySelector(".path")?.textContent) ?? ""))`);
 }
 
 /** Types a query, and waits for exactly these results. */
