@@ -94,11 +94,14 @@ for (const hasSecret of [true, false]) {
         assertNotMatch(since, /caught up/);
       });
 
-      await step("a missing file is marked, and gets 503", async () => {
+      await step("a missing file is marked, gets 503, and its download says why it fails", async () => {
         await page.evaluate("location.hash = '#/files/films/'");
         await watched.waitForText("tr[data-name='films/1.bin'] .path", "missing");
         const answer = await fetchAsOwner(`${origin}/films/1.bin`);
         assertEquals(answer.status, 503, await answer.text());
+        await page.click("a[title='1.bin']");
+        await page.click("#panel a[download]");
+        await watched.waitForText("#toast-text", "Not downloaded: No server that has");
       });
     },
   });
