@@ -78,6 +78,7 @@ export async function startWithSecret(flags: readonly string[] = []) {
   const kept = resources.move();
   return {
     machine,
+    server,
     line,
     site,
     ask,
