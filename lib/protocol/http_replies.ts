@@ -76,7 +76,9 @@ export interface Replies {
   "undo": Part<Undone>;
   "unshare": { name: string };
   "versions.json": { name: string; keptFrom: string; versions: readonly Version[] };
-  "zip": { selection: string | null; files: number; folders: number; refused: number; bytes: number };
+  "zip":
+    & { selection: string | null; files: number; folders: number; refused: number; bytes: number }
+    & Maybe<{ missing: { count: number; names: readonly string[] }; mayLackMore: true }>;
 }
 
 /** A verdict, with the numbers of its files. */

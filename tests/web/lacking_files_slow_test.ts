@@ -214,6 +214,7 @@ testAsOwner("a folder with a lacking file is not moved, copied, zipped or publis
 
   await assertStatuses(owner, [
     ["GET /_ring/zip?name=Pictures/home/&name=Pictures/trip/c.jpg", {}, 200],
+    [`GET /_ring/zip?partial&name=docs/&name=${lacking}`, {}, 200],
     ["COPY /Pictures/home/", { headers }, 201],
     ["POST /_ring/move", { body: JSON.stringify([{ from: "Pictures/trip/c.jpg", to: "new/c.jpg" }]) }, 204],
   ]);

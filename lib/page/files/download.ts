@@ -23,16 +23,32 @@ export async function startDownload(names: readonly string[]): Promise<string | 
     return await refusalOf(fileUrl(first));
   }
   // A browser does not say why a download has failed, so the page asks first.
-  const answer = await call("zip", {}, { body: names.join("\n") });
+  const answer = await call("zip", { partial: "" }, { body: names.join("\n") });
   if ("error" in answer) return `Not downloaded: ${answer.error}.`;
-  const { selection, files, folders, refused, bytes } = answer.json;
+  const { selection, files, folders, refused, bytes, missing, mayLackMore } = answer.json;
   const named = new URLSearchParams(names.map((name) => ["name", name]));
   const query = `${named}`.length <= queryLengthMax ? named : new URLSearchParams({ selection: selection ?? "" });
+  // Only if the user is told: otherwise a file that goes missing meanwhile would be left out without a word.
+  if (missing || mayLackMore) query.set("partial", "");
   query.set("zone", Intl.DateTimeFormat().resolvedOptions().timeZone);
   if (files + folders > 0) element("a", { href: ringUrl(home, `zip?${query}`), download: "" }).click();
   const begun = `Downloading ${countText(files, "file")}, ${sizeText(bytes)}.`;
   const left = `Left out: ${countText(refused, "file")} that may say where they were taken.`;
-  return [files > 0 && begun, refused > 0 && left].filter(Boolean).join(" ");
+  const unknown = "More files may be missing: only a server that is off knows their names.";
+  const sentences = [
+    files > 0 && begun,
+    refused > 0 && left,
+    missing && describeMissing(missing),
+    mayLackMore && unknown,
+  ];
+  return sentences.filter(Boolean).join(" ");
+}
+
+/** @param missing the number of all, and the first names */
+function describeMissing({ count, names }: { count: number; names: readonly string[] }): string {
+  const more = count > names.length ? [countText(count - names.length, "more file")] : [];
+  const list = new Intl.ListFormat("en-GB").format([...names, ...more]);
+  return `Left out, as only a server that is off has ${count === 1 ? "it" : "them"}: ${list}.`;
 }
 
 /** Returns a sentence if the server does not send a file, for example because it is missing, or a link refuses it. */

@@ -127,8 +127,8 @@ Deno.test({
         await watched.assertAccessible();
       }
       const json = { selection: "", files: 0, refused: 0, bytes: 0 };
-      await watched.page.route("**/_ring/zip", (route) => route.fulfill({ json }));
-      const asking = watched.page.waitForRequest("**/_ring/zip");
+      await watched.page.route("**/_ring/zip?*", (route) => route.fulfill({ json }));
+      const asking = watched.page.waitForRequest("**/_ring/zip?*");
       await watched.page.click("#state button:text('Download all')");
       await asking;
       for (const server of ring.servers) Object.assign(server, { status: "alive", incarnation: 2 });

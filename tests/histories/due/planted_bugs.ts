@@ -13,9 +13,9 @@ export const dueFileBugs: readonly PlantedBug[] = [
   {
     name: "a ZIP leaves out the due files",
     rule: "wholeFolders",
-    file: "lib/files/photos/archives.ts",
-    find: "if (lacking) throw missingError(lacking);",
-    replace: "if (lacking) mayRead = ((may) => (name) => !isMissing(files, name) && may(name))(mayRead);",
+    file: "lib/web/photos.ts",
+    find: 'acceptsPartial: query.has("partial"),',
+    replace: "acceptsPartial: true,",
   },
   {
     name: "a server that knows the names of its due files refuses all lists",
