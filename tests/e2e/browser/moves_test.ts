@@ -35,6 +35,8 @@ Deno.test({
     await step("in a rename, and in its undo", async () => {
       await put("rows/");
       await rename("rows/a.jpg", "other/b.jpg");
+      await watched.waitForText("#question-title", "into a new folder?");
+      await page.click("#question-confirm");
       await said("A.MOV, a.AAE and a.JPG.xmp went along.");
       assertEquals(await namesIn("other/"), ["b.AAE", "b.MOV", "b.jpg", "b.jpg.xmp"]);
       await page.click("#toast-action");
