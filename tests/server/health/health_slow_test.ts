@@ -108,10 +108,10 @@ testWithServers(
     await owner.run("put ~/wedding.jpg");
     await servers.until();
     assertMatch((await owner.run("status")).output, /\nAll is well.*\n$/);
-    assertEquals(servers.webhook.texts.map((text) => [/has lost 1 file/.test(text), /wedding/.test(text)]), [[
-      true,
-      false,
-    ]]);
+    // The all-clear may have arrived by now.
+    const { texts } = servers.webhook;
+    assertEquals(texts.filter((text) => !text.includes("no lost files")).map((text) => /has lost 1 file/.test(text)), [true]);
+    assertEquals(texts.filter((text) => text.includes("wedding")), []);
   },
 );
 
