@@ -28,6 +28,7 @@ export const problemKinds = [
   "lost",
   "unserved",
   "headers",
+  "merge",
   "gone",
   "left",
   "closed",

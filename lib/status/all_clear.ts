@@ -40,6 +40,7 @@ const ofServer: Readonly<Record<string, (server: Holding) => string>> = {
 /** The same for the problems of the whole ring. */
 const ofRing: Readonly<Record<string, string>> = {
   headers: "No mistake in _headers locks visitors out any more",
+  merge: "A problem from the deploys of a partition is solved",
   copies: "Enough servers are live again",
   certificate: "No certificate is missing or overdue any more",
   authority: "The servers name the same certificate authority again",

@@ -12,6 +12,7 @@ const urgentKinds: readonly string[] = [
   "lost",
   "unserved",
   "headers",
+  "merge",
   "gone",
   "left",
   "closed",

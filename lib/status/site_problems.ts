@@ -116,7 +116,7 @@ export function findMergeProblems({ mixedSites = [], lockedFiles = [] }: HealthF
   const [[site], [file]] = [mixedSites, lockedFiles];
   if (site !== undefined) {
     found.push({
-      kind: "headers",
+      kind: "merge",
       about: "mixed",
       since: site.since,
       names: mixedSites.map(({ folder }) => folder + indexName),
@@ -127,7 +127,7 @@ export function findMergeProblems({ mixedSites = [], lockedFiles = [] }: HealthF
   }
   if (file !== undefined) {
     found.push({
-      kind: "headers",
+      kind: "merge",
       about: "locked",
       since: stampMillis(file.stamp),
       names: lockedFiles.map(({ name }) => name),

@@ -96,7 +96,7 @@ Deno.test("each fact of a server is one problem, with a risk and something to do
     assertEquals([health.problems.map((one) => [one.kind, one.title]), health.copies], [[[kind, title]], copies]);
     assert(health.problems.every(({ risk, steps }) => risk.endsWith(".") && steps.length > 0), title);
   }
-  const testedElsewhere = ["closed", "headers", "unserved", "unsaved"];
+  const testedElsewhere = ["closed", "headers", "merge", "unserved", "unsaved"];
   const played = new Set([...cases.map(([, kind]) => kind), "backup", "mirror", "unwatched", ...testedElsewhere]);
   assertEquals(played, new Set(problemKinds));
 });

@@ -110,7 +110,9 @@ testWithServers(
     assertMatch((await owner.run("status")).output, /\nAll is well.*\n$/);
     // The all-clear may have arrived by now.
     const { texts } = servers.webhook;
-    assertEquals(texts.filter((text) => !text.includes("no lost files")).map((text) => /has lost 1 file/.test(text)), [true]);
+    assertEquals(texts.filter((text) => !text.includes("no lost files")).map((text) => /has lost 1 file/.test(text)), [
+      true,
+    ]);
     assertEquals(texts.filter((text) => text.includes("wedding")), []);
   },
 );
