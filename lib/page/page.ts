@@ -542,9 +542,9 @@ async function deleteChosen(chosen: readonly string[], onProgress: OnProgress): 
   const loss = undoBytes === undefined ? "The servers keep no older versions" : inBucket;
   if (loss === "" && !await confirmAsGuest(chosen)) return;
   const done = await parts.deleteFiles(found, {
-    // Guests can neither undo nor purge.
-    bytes: isGuest(ring.status) ? 0 : names.reduce((sum, name) => sum + (context.files.entryOf(name)?.size ?? 0), 0),
+    bytes: names.reduce((sum, name) => sum + (context.files.entryOf(name)?.size ?? 0), 0),
     loss,
+    ring,
     onProgress,
   });
   if (done === undefined) return;

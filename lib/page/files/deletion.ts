@@ -10,6 +10,8 @@ import { describeNames } from "./names.ts";
 import { parallelMax } from "../parallel.ts";
 import type { OnProgress } from "../controls/actions.ts";
 import { ask } from "../controls/question.ts";
+import { isGuest } from "../login/rights.ts";
+import type { Ring } from "../servers/ring.ts";
 import { capitalize, largeDeletionBytes } from "../../status/units.ts";
 
 /** The most names in the question for confirmation. */
@@ -24,7 +26,7 @@ const namesMax = 5;
  */
 export async function deleteFiles(
   found: Bundles,
-  { loss, bytes, onProgress }: { loss: string; bytes: number; onProgress: OnProgress },
+  { loss, bytes, ring, onProgress }: { loss: string; bytes: number; ring: Ring; onProgress: OnProgress },
 ): Promise<{ text: string; command?: string; gone: string[] } | undefined> {
   const names = found.bundles.flat();
   if (loss !== "" && await confirm(names, loss) === undefined) return undefined;
@@ -55,11 +57,17 @@ export async function deleteFiles(
     return { text: `Not deleted: ${describeNames(failures)}. ${capitalize(reason)}`, ...result };
   }
   if (deleted === 0) return { text: `Already deleted: ${describeNames(names)}`, gone };
-  const kept = loss === "" && bytes >= largeDeletionBytes
-    ? `. ${sizeText(bytes)} are kept for Undo. To free the disk space, click Empty under Deleted files`
-    : "";
+  const kept = loss === "" ? describeKept(bytes, ring) : "";
   const note = describeBundles(found);
   return { text: `${describeNames(names)} deleted from all servers${kept}${note && `. ${note}`}`, ...result };
+}
+
+/** A sentence about the deleted files that the ring keeps, with a period before it; empty if there is nothing to say. */
+function describeKept(bytes: number, { status }: Ring): string {
+  // Guests can neither undo nor purge. A key can restore files, and a link cannot.
+  if (isGuest(status)) return status?.isLink ? "" : ". To restore, open Deleted files";
+  if (bytes < largeDeletionBytes) return "";
+  return `. ${sizeText(bytes)} are kept for Undo. To free the disk space, click Empty under Deleted files`;
 }
 
 function confirm(names: readonly string[], loss: string): Promise<string | undefined> {
