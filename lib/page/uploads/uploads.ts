@@ -152,8 +152,14 @@ export class Uploads {
     const { status } = this.#ring;
     const choice: Choice = { ifTaken: "ask" };
     const files = chosen.filter(({ name }) => !isFolderName(name));
-    // The files of a guest who may only add lose their folders.
-    for (const named of isAdder(status) ? [] : chosen) if (isFolderName(named.name)) this.#emptyFolders.push(named);
+    const folders = chosen.filter(({ name }) => isFolderName(name));
+    if (isAdder(status)) {
+      if (chosen.some(({ depth }) => depth) || folders.length > 0) {
+        this.#notes.add("This link takes files without their folders.");
+      }
+    } else if (status?.isLink && status.rights?.write.length === 0) {
+      if (folders.length > 0) this.#notes.add("This link cannot add empty folders.");
+    } else for (const folder of folders) this.#emptyFolders.push(folder);
     for (const { name: given, file, pathInLink: path } of files) {
       // The ring takes the two encodings of an accent for one name.
       const name = (isAdder(status) ? lastPart(given) : given).normalize();
