@@ -95,7 +95,8 @@ export class FilePanel {
       closeTo: fileRoute(this.#files.folder),
       content: [
         ...(this.#seen === undefined ? this.#present() : this.#past(this.#seen)),
-        ...(this.#file === undefined ? [] : [copyLine(publicUrl(name, status))]),
+        // The address does not contain the share link, so it is of no use to a guest.
+        ...(this.#file === undefined || status?.isLink ? [] : [copyLine(publicUrl(name, status))]),
         ...this.#facts(),
         this.#versionsPlace,
       ],
