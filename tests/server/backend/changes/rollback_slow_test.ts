@@ -159,7 +159,7 @@ testAsOwner("records expire with the versions, except the live one and the one b
     const now = Date.now();
     await eventually(() => Date.now() > now + 1);
   }
-  assertEquals(await list(owner), [`${ids[3]}*`, ids[2]]);
+  assertEquals(await list(owner), [`${ids[3]}*`, `${ids[2]}`]);
 }, { server: { keepVersionsMs: 0 } });
 
 testAtSmallServer("a full server passes a rollback on, also that of a key", async (owner) => {
