@@ -1,10 +1,10 @@
 /** A preview in a real browser that has cached the live site. */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { Machine } from "../ring_process.ts";
 import { launchBrowser, needsBrowser } from "./browser.ts";
 
 Deno.test({
-  name: "a preview shows no cached live file, and says when it is outdated",
+  name: "a preview shows no cached live file, and stays the same after a deploy",
   ...needsBrowser(),
   fn: async () => {
     await using machine = await Machine.create();
@@ -31,12 +31,8 @@ Deno.test({
     assertEquals(titles, ["live", "new", "live"]);
 
     await sync({ ...script("live"), "logo.svg": "new" });
-    assertEquals((await page.goto(preview))?.status(), 410);
-    await page.getByRole("link", { name: "Show it over today's site" }).click();
-    assertStringIncludes(
-      await page.locator("ring-preview").evaluate((bar) => bar.shadowRoot?.textContent ?? ""),
-      "mixed",
-    );
-    assertEquals(await page.title(), "new");
+    await page.goto(preview);
+    const logo = await page.evaluate(async () => await (await fetch("/logo.svg")).text());
+    assertEquals([await page.title(), logo], ["new", "old"]);
   },
 });
