@@ -70,11 +70,12 @@ export class FilePanel {
     if (name !== this.#name) this.#versions = [];
     this.#name = name;
     this.#file = file;
-    if (isSame) this.showReaders();
-    else this.#seen = undefined;
+    if (!isSame) this.#seen = undefined;
     if (file !== undefined && !isSame) this.#render();
     const versions = status?.needsLogin || !mayChange(status, name) ? [] : await readVersions(name);
     if (this.#shown !== shown || !isChosen(name)) return;
+    // The list may still have a file that was just renamed.
+    if (isSame && !versions[0]?.deleted) this.showReaders();
     if (isSame && this.#panel.isOpen && JSON.stringify(versions) === JSON.stringify(this.#versions)) return;
     this.#versions = versions;
     // A purge may have removed the version that is shown.
