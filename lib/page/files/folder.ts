@@ -30,7 +30,7 @@ export const entriesMax = 20_000;
 
 /**
  * How long to collect changes in subfolders before their files are counted again: at least `recountMsMin`, in
- * milliseconds, and at least `recountFactor` times as long as the last count has taken.
+ * milliseconds. The pause since the last count is at least `recountFactor` times as long as that count has taken.
  */
 const recountMsMin = 1000;
 const recountFactor = 10;
@@ -87,7 +87,8 @@ export class Folder {
   /** Whether the first entries are being read. After them, all entries are read. */
   #isStarting = false;
   #reloading: ReturnType<typeof setTimeout> | undefined;
-  #recountMs = recountMsMin;
+  /** The earliest time for the next count, as of `performance.now()`. */
+  #recountAt = 0;
 
   constructor(onChange: () => void, firstList?: FirstList) {
     this.#onChange = onChange;
@@ -135,7 +136,7 @@ export class Folder {
     const { signal } = this.#loading;
     this.#newer = [];
     const found = new Map<string, Entry>();
-    const startedAt = performance.now();
+    let startedAt: number;
     try {
       const isEmpty = !this.isLoaded && this.entries.size === 0;
       this.#isStarting = isEmpty && this.search === "" && this.at === undefined;
@@ -152,6 +153,7 @@ export class Folder {
         signal.throwIfAborted();
       }
       this.#isStarting = false;
+      startedAt = performance.now();
       const entries = this.search === ""
         ? readFolder(this, {
           signal,
@@ -176,7 +178,8 @@ export class Folder {
       return;
     }
     if (signal.aborted) return;
-    this.#recountMs = Math.max(recountMsMin, recountFactor * (performance.now() - startedAt));
+    const now = performance.now();
+    this.#recountAt = now + recountFactor * (now - startedAt);
     this.isLoaded = true;
     this.problem = undefined;
     this.isPartial = found.size >= entriesMax;
@@ -198,12 +201,13 @@ export class Folder {
     const { name, deleted } = record;
     if (this.at !== undefined) return;
     // The folder may have got or lost a password.
-    if (isHeadersFile(name)) this.#reloading ??= setTimeout(() => this.load(), this.#recountMs);
+    if (isHeadersFile(name)) this.#recountSoon();
     if (!name.startsWith(this.name)) return;
     this.#newer?.push(record);
     // The server counts the files in subfolders, and decides what a search finds, and who can read that.
     if (this.search !== "" || name.includes("/", this.name.length)) {
-      this.#reloading ??= setTimeout(() => this.load(), this.#recountMs);
+      // A running count may finish: it applies this change again at its end.
+      if (this.#newer === undefined) this.#recountSoon();
       if (this.search === "" || !deleted) return;
     }
     if (deleted) {
@@ -215,6 +219,10 @@ export class Folder {
       this.entries.set(name, { name, size, contentType, sha256, modified, ...(isPrivate && { isPrivate }) });
     }
     this.#onChange();
+  }
+
+  #recountSoon(): void {
+    this.#reloading ??= setTimeout(() => this.load(), Math.max(recountMsMin, this.#recountAt - performance.now()));
   }
 
   /** Shows these entries. Keeps the objects of unchanged entries, so that the list reuses their rows. */
