@@ -14,6 +14,7 @@ import { lastPart } from "./names.ts";
 import { readStored, store } from "../shared/stored.ts";
 import { codeOf, reachWarning } from "../login/phone.ts";
 import { ask, choose } from "../controls/question.ts";
+import { showOnScreen } from "../controls/screen_dialog.ts";
 import { readJson } from "../read_json.ts";
 import { formatMoment, formatPast } from "../../status/units.ts";
 
@@ -201,8 +202,7 @@ export async function openSharing(
   await loading;
   // Another button may have opened one while the links were read.
   if (document.querySelector("dialog.share") !== null) return;
-  document.body.append(dialog);
-  dialog.showModal();
+  showOnScreen(dialog);
   followChanges(["folder", "share"], () => loading = load(), dialog);
   // On a phone, the button may be far below the answer.
   new MutationObserver(() => result.scrollIntoView({ block: "nearest" })).observe(result, { childList: true });

@@ -3,6 +3,7 @@ import { type AccessRow, describeAccess } from "../../status/access.ts";
 import { type Answer, call, takeLinkNews } from "../command.ts";
 import { onPress } from "../controls/presses.ts";
 import { ask } from "../controls/question.ts";
+import { showOnScreen } from "../controls/screen_dialog.ts";
 import { readJson } from "../read_json.ts";
 import { followChanges } from "../changes.ts";
 import { element, replaceContent } from "../shared/element.ts";
@@ -102,8 +103,7 @@ export async function showAccess(): Promise<void> {
     );
   }
 
-  document.body.append(dialog);
-  dialog.showModal();
+  showOnScreen(dialog);
   await showList();
 }
 

@@ -9,6 +9,7 @@ import { home, ringUrl } from "../addresses.ts";
 import { type Answer, beginCommand, call, changeBack, type Done } from "../command.ts";
 import { icon } from "../controls/icon.ts";
 import { ask } from "../controls/question.ts";
+import { showOnScreen } from "../controls/screen_dialog.ts";
 import type { Ring } from "../servers/ring.ts";
 import { followChanges, reportChange } from "../changes.ts";
 import { element, find } from "../shared/element.ts";
@@ -79,8 +80,7 @@ class TrashDialog {
       ...[this.#state, this.#progress, this.#list.root],
       element("div", { class: "buttons" }, this.#empty, this.#restoreAll, this.#close),
     );
-    document.body.append(this.#dialog);
-    this.#dialog.showModal();
+    showOnScreen(this.#dialog);
     return this.#work(() => this.#load(this.#folder));
   }
 
