@@ -23,5 +23,5 @@ export async function bringBack(
   const answer = await call("restore", query, { headers });
   if ("error" in answer) return { text: `Not brought back: ${answer.error}` };
   const passwords = answer.json.otherPasswords ? ". Its older passwords work again" : "";
-  return { text: `The version of ${momentOf(version)} is on all servers again${passwords}`, command: id };
+  return { text: `The version of ${momentOf(version)} is back${passwords}`, command: id };
 }

@@ -1,6 +1,7 @@
 /** Deploys: previews that are not live yet, and the deploys of each site, any of which can be made live again. */
 import type { Preview, Replies } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
+import { isLive as isLiveMember } from "../../status/members.ts";
 import { formatExactly, formatMoment } from "../../status/units.ts";
 import { home, isOutsideSite, publicUrl, ringUrl } from "../addresses.ts";
 import { beginCommand, call, type Done } from "../command.ts";
@@ -164,7 +165,7 @@ export class Deploys {
           describePlan({ ...plan.json, restored: files - deleted, deleted, kept: 0, names: [] }),
       confirm: "Make live",
     });
-    if (answer !== undefined) await this.#publish(id, `The deploy of ${moment}`);
+    if (answer !== undefined) await this.#publish(id, label === undefined ? `The deploy of ${moment}` : `"${label}"`);
   }
 
   /**
@@ -175,10 +176,11 @@ export class Deploys {
   async #publish(id: string, subject: string): Promise<void> {
     const { id: command, headers } = beginCommand(`publish ${id.slice(0, 12)}`);
     const answer = await call("publish", { id }, { headers });
+    const where = this.#ring.members.every(isLiveMember) ? "all servers" : "the servers that answer";
     this.#actions.onDone(
       "error" in answer
         ? { text: `Not made live: ${answer.error}` }
-        : { text: `${subject} is live on all servers`, command },
+        : { text: `${subject} is live on ${where}`, command },
     );
     await this.load();
   }

@@ -64,7 +64,7 @@ export class Undoing {
     const plan = await restoreAll(at, { folder, isDryRun: true });
     const { restored, deleted, restoredFolders, deletedFolders } = "done" in plan ? plan.done : {};
     if ("error" in plan || !(restored || deleted || restoredFolders || deletedFolders)) {
-      this.#show(plan);
+      this.#showRestored(plan);
       return false;
     }
     const answer = await ask({
@@ -74,8 +74,13 @@ export class Undoing {
     });
     if (answer === undefined) return false;
     const restoredAll = await restoreAll(at, { folder, isDryRun: false });
-    this.#show(restoredAll);
+    this.#showRestored(restoredAll);
     return !("error" in restoredAll);
+  }
+
+  #showRestored(restored: ChangedBack): void {
+    if ("error" in restored) this.#onDone({ text: `Not brought back: ${restored.error}` });
+    else this.#show(restored);
   }
 
   #show(undone: ChangedBack, button: Pick<Done, "command" | "isUndo"> = {}): void {
