@@ -6,7 +6,7 @@ import { element, find, setText } from "../shared/element.ts";
 import { joinCommand } from "./join_command.ts";
 import type { Ring } from "./ring.ts";
 import { isLoopbackAddress } from "../../status/members.ts";
-import { formatMoment } from "../../status/units.ts";
+import { capitalize, formatMoment } from "../../status/units.ts";
 
 let shown = "";
 
@@ -18,9 +18,10 @@ export function showInvitation(ring: Ring): void {
   const command = takesInvitations ? "" : joinCommand(first, ring);
   if (shown === `${takesInvitations} ${command}`) return;
   shown = `${takesInvitations} ${command}`;
+  const step = takesInvitations ? "make an invitation, and run its command" : "run this";
   const place = isLoopbackAddress(first.address)
-    ? "Only this machine can reach the ring. To try another server on it, run this."
-    : "Run this on any machine that reaches this one.";
+    ? `Only this machine can reach the ring. To try another server on it, ${step}.`
+    : `${capitalize(step)} on any machine that reaches this one.`;
   const host = find("invitation", HTMLElement);
   if (host.previousElementSibling !== null) setText(host.previousElementSibling, `${place} It fetches every file.`);
   if (!takesInvitations) return host.replaceChildren(copyLine(command));

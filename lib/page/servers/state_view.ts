@@ -5,6 +5,7 @@ import { copyLine } from "../controls/copy_line.ts";
 import { element, replaceContent, setAttributes, setText } from "../shared/element.ts";
 import type { ListedFacts as ServerFacts } from "./facts.ts";
 import { icon } from "../controls/icon.ts";
+import { serverRoute } from "../route.ts";
 import type { PageState, Part } from "../../status/state.ts";
 
 /** The red icon of the tab during an alarm, which is easy to find among many tabs. */
@@ -34,6 +35,7 @@ export class StateView {
    * The state that is shown, as JSON. The page is not rendered again for the same state, to keep a selected text.
    */
   #shown = "";
+  #servers: readonly ServerFacts[] = [];
 
   constructor(root: HTMLElement, actions: { save: () => void }) {
     this.#root = root;
@@ -46,6 +48,7 @@ export class StateView {
   }
 
   show(state: PageState, servers: readonly ServerFacts[]): void {
+    this.#servers = servers;
     this.circle.show(servers);
     this.#alarmCircle.show(servers);
     const { tone, title, more = [] } = state;
@@ -90,12 +93,20 @@ export class StateView {
   #render(part: Part): string | HTMLElement {
     if (typeof part === "string") return part;
     if ("strong" in part) return element("b", {}, part.strong);
-    if ("code" in part) return element("code", {}, part.code);
+    if ("code" in part) return this.#renderCode(part.code);
     if ("command" in part) return copyLine(part.command);
     if ("href" in part) return element("a", { href: part.href }, part.text);
     const button = element("button", { type: "button" }, part.text);
     button.addEventListener("click", () => this.#actions[part.action]());
     return button;
+  }
+
+  /** The command that forgets a server becomes a link to its panel, which has a button for that. */
+  #renderCode(code: string): HTMLElement {
+    const server = this.#servers.find(({ id }) => code === `ring forget ${id.slice(0, 8)}`);
+    return server === undefined
+      ? element("code", {}, code)
+      : element("a", { href: serverRoute(server.address) }, "open it, and press Forget it");
   }
 }
 
