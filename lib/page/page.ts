@@ -411,6 +411,8 @@ function handleMembers(members: readonly Member[], previous: readonly Member[]):
   showElsewhere();
   showUpgrade(ring.status?.version);
   if (followLink(ring.status)) showRoute();
+  const { rights } = ring.status ?? {};
+  files.readable = rights && [...rights.read, ...rights.write];
   files.areReadable = !lacksFiles(ring.status);
   files.site = ring.status?.site;
   files.needsLogin = ring.status?.needsLogin === true;

@@ -12,6 +12,7 @@ import type { OnProgress } from "../controls/actions.ts";
 import { ask } from "../controls/question.ts";
 import { isGuest } from "../login/rights.ts";
 import type { Ring } from "../servers/ring.ts";
+import { isLive } from "../../status/members.ts";
 import { capitalize, largeDeletionBytes } from "../../status/units.ts";
 
 /** The most names in the question for confirmation. */
@@ -59,7 +60,8 @@ export async function deleteFiles(
   if (deleted === 0) return { text: `Already deleted: ${describeNames(names)}`, gone };
   const kept = loss === "" ? describeKept(bytes, ring) : "";
   const note = describeBundles(found);
-  return { text: `${describeNames(names)} deleted from all servers${kept}${note && `. ${note}`}`, ...result };
+  const where = ring.members.every(isLive) ? " from all servers" : "";
+  return { text: `${describeNames(names)} deleted${where}${kept}${note && `. ${note}`}`, ...result };
 }
 
 /** A sentence about the deleted files that the ring keeps, with a period before it; empty if there is nothing to say. */

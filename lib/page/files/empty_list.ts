@@ -19,11 +19,15 @@ export const forVisitors = {
 /**
  * The text to show instead of an empty list.
  *
- * @param ring when all files were deleted, and its site folder
+ * @param ring when all files were deleted, its site folder, and the folders that the key of this user reads
  */
 export function describeEmpty(
   { name, search, at, earlier, problem }: Folder,
-  { emptied = "", site }: { emptied?: string; site?: string | undefined } = {},
+  { emptied = "", site, readable }: {
+    emptied?: string;
+    site?: string | undefined;
+    readable?: readonly string[] | undefined;
+  } = {},
 ): { title: string; text: string } {
   if (problem !== undefined) return { title: "This folder cannot be shown now", text: problem };
   if (at !== undefined && earlier !== undefined) {
@@ -38,6 +42,9 @@ export function describeEmpty(
     return { title: `No file has “${search}” in its name`, text };
   }
   if ("link" in document.body.dataset) return { title: "There are no photos or files here yet", text: "" };
+  if (readable?.every((own) => !name.startsWith(own)) && name !== "") {
+    return { title: "Your key does not open this folder", text: "" };
+  }
   if (name === "" && emptied !== "") {
     return { title: `All files were deleted ${emptied}`, text: "" };
   }

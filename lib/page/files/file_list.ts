@@ -110,6 +110,8 @@ export class FileList {
   site: string | undefined;
   /** Whether this page can read files. It cannot if they have a port of their own. */
   areReadable = true;
+  /** The folders that the key of this user reads; `undefined` without a key. */
+  readable: readonly string[] | undefined;
 
   /** The folder that is shown: empty, or with a slash at its end. */
   get folder(): string {
@@ -350,7 +352,11 @@ export class FileList {
       ? forAdders
       : this.needsLogin && this.isEmpty && this.folder !== ""
       ? forVisitors
-      : describeEmpty(this.#folder, { emptied: undo === undefined ? "" : formatPast(at), site: this.site });
+      : describeEmpty(this.#folder, {
+        emptied: undo === undefined ? "" : formatPast(at),
+        site: this.site,
+        readable: this.readable,
+      });
     setText(title, words.title);
     setText(text, words.text);
     this.#undoEmpty.hidden = undo === undefined || this.#folder.name !== "" ||

@@ -52,6 +52,12 @@ Deno.test({
       assertEquals(await namesIn("Work/"), ["Work/a.txt"]);
     });
 
+    await step("a folder that a key may not read is not called empty", async () => {
+      await using ben = await openWithKey("Docs/");
+      await ben.page.evaluate('location.hash = "#/files/Inbox/"');
+      await ben.waitForText("#files-empty", "Your key does not open this folder");
+    });
+
     await step("a drop into a read-only folder is refused before any upload", async () => {
       for (const open of [() => openWithKey("Docs/"), () => openLink("Docs/", ["--read"])]) {
         await using reader = await open();

@@ -83,5 +83,13 @@ Deno.test({
       await page.getByRole("button", { name: "Bring this one back" }).click();
       await watched.waitForText("#toast-text", " is back");
     });
+
+    await step("a deletion does not claim the stopped server", async () => {
+      await owner.go("trip/");
+      await page.getByLabel("Select a.txt").check();
+      await page.click("#selection-delete");
+      await watched.waitForText("#toast-text", "a.txt deleted");
+      assertEquals(await page.innerText("#toast-text"), "a.txt deleted");
+    });
   },
 });
