@@ -4,6 +4,7 @@ import { problemKinds } from "../../lib/protocol/health.ts";
 import type { ListedMirror } from "../../lib/protocol/internal_files/mirror_list.ts";
 import type { Condition, Problem } from "../../lib/protocol/requests.ts";
 import { hideAddress } from "../../lib/ring/address.ts";
+import { stampZero } from "../../lib/ring/stamp.ts";
 import { readPage } from "../support/manual_pages.ts";
 import { needs } from "../support/permission.ts";
 import { type Difference, healthWith, memberOf } from "./seen_servers.ts";
@@ -76,6 +77,7 @@ function allProblems(): Problem[] {
     healthWith({ a, b: { status: "dead", isCutOff: true } }),
     healthWith({ a: { without: "a" }, b: { without: "a" } }),
     healthWith({ a, b: {} }, { areDifferent: true }),
+    healthWith({ a }, { mixedSites: [{ folder: "www/", since: 0 }], lockedFiles: [{ name: "a", stamp: stampZero }] }),
     healthWith({ a }, { flawedHeaders: [{ name: "_headers", since: 0, reason: "line 1", closesAll: true }] }),
     ...[{}, { state: "stuck", stuckCount: 1 } as const, { folderGoneAt: 0 }, { secretMark: "old" }].map((fields) =>
       healthWith({ a }, { now, mirrors: [{ ...mirror, ...fields }], secretMarks: ["new"] })

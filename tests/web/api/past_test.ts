@@ -70,7 +70,8 @@ testWithNet("/_ring/log.json and versions.json say what was done", async () => {
   await using site = await openPast();
   const { commands, keptFrom } = JSON.parse((await site.ask("/_ring/log.json")).text);
   assertEquals(commands.length, 1);
-  assertEquals([commands[0].put, commands[0].deleted], [2, 1]);
+  // A file that was saved twice counts once.
+  assertEquals([commands[0].put, commands[0].deleted], [1, 1]);
   assertMatch(keptFrom, /^2023-11-14T22:13:\d\d/);
   const name = encodeURIComponent("page/ä.html");
   const { versions } = JSON.parse((await site.ask(`/_ring/versions.json?name=${name}`)).text);
