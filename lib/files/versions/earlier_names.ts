@@ -5,6 +5,7 @@
  * names. Other files that had those names before or afterwards are no part of it.
  */
 import { movedFrom, movedTo } from "../../protocol/records/move.ts";
+import { isOneCommand } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { type NamedFile, splitIntoFiles } from "../../storage/versions/named_files.ts";
@@ -82,11 +83,11 @@ export function followedFileAt(
 }
 
 /**
- * Whether the file of a tombstone was moved, and later moves have taken it to a third name, where it still is. To bring
+ * Whether the file of a tombstone was moved, and later commands have moved it to a third name, where it still is. To bring
  * it back would make a second copy.
  */
 export function hasMovedOn(past: Pick<Past, "versions">, tombstone: FileRecord): boolean {
-  const first = movedTo(tombstone);
+  let first = movedTo(tombstone);
   let [name, since] = [first, tombstone.stamp];
   for (let count = 0; name !== undefined && count < followedMovesMax; count++) {
     const later = past.versions(name).filter(({ stamp }) => stamp >= since).toReversed();
@@ -96,6 +97,8 @@ export function hasMovedOn(past: Pick<Past, "versions">, tombstone: FileRecord):
     );
     if (end === undefined) return exists(later.at(-1)) && name !== first && name !== tombstone.name;
     [name, since] = [movedTo(end), end.stamp];
+    // A mirror may move a file twice in one command, and the undo takes back both moves.
+    if (isOneCommand(end, tombstone)) first = name;
   }
   return false;
 }
