@@ -443,18 +443,20 @@ Deno.test("a restore returns to the files of any time, also for only one folder 
   }));
 });
 
-Deno.test("the log counts each write once, page by page", async () => {
+Deno.test("the log counts each deletion and each saved file once, page by page", async () => {
   await fc.assert(fc.asyncProperty(writes, fc.integer({ min: 1, max: 5 }), async (writes, limit) => {
     const past = new Past();
     const ids = new Map<string, string>();
-    const expected = new Map<string, number>();
+    const [expected, saved] = [new Map<string, number>(), new Set<string>()];
     for (const { by, isNewCommand, name, text } of writes) {
       if (isNewCommand || !ids.has(by)) {
         ids.set(by, idAt(past.second, by === alice ? "aa" : "bb"));
       }
       const command = ids.get(by) ?? "";
       past.write(name, text, { by, command });
-      if (!name.startsWith("_ring/")) expected.set(command, (expected.get(command) ?? 0) + 1);
+      const isSavedAgain = text !== undefined && saved.has(`${command} ${name}`);
+      if (text !== undefined) saved.add(`${command} ${name}`);
+      if (!name.startsWith("_ring/") && !isSavedAgain) expected.set(command, (expected.get(command) ?? 0) + 1);
     }
     const seen = new Map<string, LoggedCommand>();
     let before: string | undefined;

@@ -1,7 +1,7 @@
 /**
  * Links that follow their folders, at real servers. `../histories/links.ts` has the same rules for random histories.
  */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { keyFileOf } from "../../lib/protocol/internal_files/access_key.ts";
 import { decodeLinkNote, linkNoteOf } from "../../lib/protocol/internal_files/link_note.ts";
 import { readText } from "../../lib/sync/ring_files.ts";
@@ -103,17 +103,20 @@ testWithNet("an undo takes a link back although a guest has added a file, and ne
   assertEquals(await home.placeOf(guest), undefined);
 });
 
-testWithNet("a link follows its folder back to a former name, and stays if only a copy comes back", async () => {
-  await using home = await Home.start(["a/1"]);
-  const guest = await home.share("folder=a/&kind=read&private");
-  const first = await home.do("MOVE a/ b/");
-  await home.do("MOVE b/ c/");
-  await home.do("MOVE c/ b/");
-  assertEquals(await home.placeOf(guest), "b/");
-  await home.do("MOVE b/ d/");
-  await home.do(`POST _ring/undo?id=${first.id}`);
-  assertEquals(await home.placeOf(guest), "d/");
-});
+testWithNet(
+  "a link follows its folder back to a former name, and stays if the undo of an earlier move is refused",
+  async () => {
+    await using home = await Home.start(["a/1"]);
+    const guest = await home.share("folder=a/&kind=read&private");
+    const first = await home.do("MOVE a/ b/");
+    await home.do("MOVE b/ c/");
+    await home.do("MOVE c/ b/");
+    assertEquals(await home.placeOf(guest), "b/");
+    await home.do("MOVE b/ d/");
+    await assertRejects(() => home.do(`POST _ring/undo?id=${first.id}`), Error, "undo the later move first");
+    assertEquals(await home.placeOf(guest), "d/");
+  },
+);
 
 testWithNet("a revert to a version from before a link ends it only if that is of another folder", async () => {
   for (const isOther of [false, true]) {
