@@ -40,7 +40,7 @@ export class Household implements Disposable {
    * Present if a forgotten server had files that no other has, and these are not given up. The servers that have seen
    * their records know that, and so do those that have caught up with them.
    */
-  missing: { readonly knownTo: Set<Server> } | undefined;
+  missing: { readonly knownTo: Set<Server>; readonly names?: readonly string[] } | undefined;
   /** The IDs of the servers that were forgotten without `ring forget`. */
   readonly removedIds: string[] = [];
   /**
@@ -183,7 +183,11 @@ export class Household implements Disposable {
     for (const server of this.rebuilt) {
       troubles.push({ text: texts.rebuilt(server), kinds: ["rebuilt"], server, isSure: server.isRunning });
     }
-    if (missing) troubles.push({ text: texts.missing, kinds: ["missing"], isSure: this.#knowsMissing });
+    if (missing) {
+      // A stall holds back only the end of a fetch. If the body is on the disk, the server stores the file by itself.
+      const isFound = missing.names?.every((name) => live.some(({ store }) => store.look(name)));
+      troubles.push({ text: texts.missing, kinds: ["missing"], isSure: this.#knowsMissing && !isFound });
+    }
     if (this.setup.lacksCertificate) {
       troubles.push({ text: "the certificate is missing", kinds: ["certificate"], isSure: true });
     }

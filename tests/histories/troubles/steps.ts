@@ -225,7 +225,7 @@ const forget: TroubleKind<{ readonly givesUp?: boolean }> = {
       if (only.length === 0) return {};
       for (const { faults } of ring.live) faults.loseHeldBodies();
       const informed = ring.live.filter(({ faults }) => faults.stall !== "records");
-      home.missing = { knownTo: new Set(only.some((name) => home.listed.has(name)) ? informed : []) };
+      home.missing = { knownTo: new Set(only.some((name) => home.listed.has(name)) ? informed : []), names: only };
       noteWorse(texts.missing, { home, status });
       return {};
     };
