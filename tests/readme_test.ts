@@ -16,6 +16,12 @@ import { needs } from "./support/permission.ts";
 
 const pages = manualPages();
 
+Deno.test("the manual has at most 35,000 words, without the generated command reference", needs("read"), () => {
+  const text = pages.filter((page) => page !== "docs/reference/commands.md").map(readPage).join("\n");
+  const words = text.match(/\S+/g)?.length ?? 0;
+  assert(words <= 35_000, `${words} words, as \`wc -w\` counts them: remove as much as you add`);
+});
+
 Deno.test({
   name: "every flag that the manual names exists",
   ...needs("read"),
