@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { assertEquals } from "@std/assert";
 import type { WebRequest } from "../../../lib/web/http/request.ts";
-import { interimMs, keepWaiting } from "../../../lib/web/s3/interim_replies.ts";
+import { interimMs, interimRepliesMax, keepWaiting } from "../../../lib/web/s3/interim_replies.ts";
 import { TestClock } from "../../support/test_clock.ts";
 
 const aws = "aws-cli/1.45.11 Python/3.11.7 botocore/1.43.11";
@@ -27,3 +27,12 @@ for (
     assertEquals(count, replies);
   });
 }
+
+Deno.test("a write that takes hours sends no more interim replies than Python accepts", () => {
+  using clock = new TestClock();
+  let count = 0;
+  const request = { headers: { "user-agent": aws2 }, complete: true, sendContinue: () => count++ };
+  using _ = keepWaiting(Object.assign(new Readable(), request) as unknown as WebRequest);
+  for (let turn = 0; turn < 200; turn++) clock.advance(interimMs);
+  assertEquals([count, interimRepliesMax], [98, 98]);
+});
