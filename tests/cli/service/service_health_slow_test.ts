@@ -102,7 +102,7 @@ Deno.test("--install prints the result of its own test message, and none without
   assertMatch(await install({ ...options, testsWebhook: false }), /^All is well/);
   assertMatch(
     await install(options),
-    /^the test message to the webhook has failed: it answered with status 400\n1 problem/,
+    /^the test message to the webhook has failed: it answered with status 400 \(unknown field\)\n1 problem/,
   );
   webhook.refusesTests = false;
   assertMatch(await install({ ...options, testsWebhook: false }), /^the webhook has accepted/);

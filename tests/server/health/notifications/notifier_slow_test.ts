@@ -278,7 +278,7 @@ testWithNet(
       webhook.refusesTests = true;
       servers.start("a");
       await eventually(() => lines.length === 2, { what: "two lines in the log" });
-      assertMatch(lines[0] ?? "", /Cannot send to .* it answered with status 400. Trying again/);
+      assertMatch(lines[0] ?? "", /Cannot send to .* it answered with status 400 \(unknown field\). Trying again/);
       assertMatch(lines[1] ?? "", /Cannot send to .* The message was: This is a test/);
       webhook.refusesTests = false;
       await servers.restart("a");
