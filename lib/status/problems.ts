@@ -72,11 +72,21 @@ export function startStep({ isLocal }: { readonly isLocal: boolean }): string {
 
 /** A sentence with the lasting flags that other servers have, and the server `self` lacks; none if there are none. */
 export function describeOthersFlags({ servers }: Health, self: string, { isHidden = false } = {}): string[] {
-  const own = servers.find(({ id }) => id === self)?.flags ?? [];
-  const lacked = [...new Set(servers.flatMap(({ flags = [] }) => flags))].filter((name) => !own.includes(name))
-    .filter((name) => !isHidden || !visitorFlags.test(name));
-  if (lacked.length === 0) return [];
-  return [`Other servers have flags that this one lacks: ${lacked.map((name) => `--${name}`).join(", ")}`];
+  const flagsOf = ({ flags = [], domains = [] }: Holding) => {
+    const names = flags.filter((name) => !isHidden || !visitorFlags.test(name));
+    const sites = (names.includes("domain") ? domains : []).flatMap(({ url, folder }) => {
+      // Each server has its own IP address.
+      const name = /^https:\/\/([\w.-]*[a-z][\w-]*)[:/]/.exec(url)?.[1];
+      return name === undefined ? [] : [`domain ${name}=${folder}`];
+    });
+    return [...names.filter((name) => name !== "domain" || sites.length === 0), ...sites].map((name) => `--${name}`);
+  };
+  const own = servers.filter(({ id }) => id === self).flatMap((one) => [
+    ...flagsOf(one),
+    ...one.flags?.map((name) => `--${name}`) ?? [],
+  ]);
+  const lacked = [...new Set(servers.flatMap(flagsOf))].filter((flag) => !own.includes(flag));
+  return lacked.length === 0 ? [] : [`Other servers have flags that this one lacks: ${lacked.join(", ")}`];
 }
 
 /** Divides a step into its texts and commands. */

@@ -170,6 +170,15 @@ Deno.test("a hidden server is not told of the flags for visitors", () => {
   assertMatch(describeOthersFlags(health, "a", { isHidden: true }).join(), /: --notify$/);
 });
 
+Deno.test("a new server is told which domain it lacks", () => {
+  const sitesOf = (...hosts: string[]) => hosts.map((host) => ({ url: `https://${host}/`, folder: `${host[0]}/` }));
+  const condition = { since: {}, flags: ["domain"] };
+  const a = { condition, sites: sitesOf("www.example.org", "203.0.113.1") };
+  const b = { condition, sites: sitesOf("www.example.org", "blog.example.org", "203.0.113.2") };
+  assertMatch(describeOthersFlags(healthWith({ a, b }), "a").join(), /lacks: --domain blog\.example\.org=b\/$/);
+  assertEquals(describeOthersFlags(healthWith({ a, b }), "b"), []);
+});
+
 for (const [to, outer] of [["old/", rulesWith("outer")], ["media/a/", ""]]) {
   testAsOwner(`the undo of an area's move to ${to} warns of no older password`, async (owner) => {
     owner.save({ "site/_headers": outer, "site/a/_headers": rulesWith("old"), "site/a/a.txt": "a" });
