@@ -4,10 +4,15 @@
  */
 import { findTestFiles, sourceOfPart } from "./test_files.ts";
 
+/** The ring itself comes first, as in `lib/README.md`. */
+const first = ["tests/ring/", "tests/simulator/", "tests/protocol/", "tests/storage/"];
+const all = findTestFiles();
+const files = new Set([...first.flatMap((folder) => all.filter((path) => path.startsWith(folder))), ...all]);
+
 const text = `\
 // deno-fmt-ignore-file
 /** The quick tests, for plain \`deno test\`. Do not edit: \`deno task test:list\` writes this file. */
-${sourceOfPart(findTestFiles(), (path) => path.replace("tests/", "../"))}`;
+${sourceOfPart([...files], (path) => path.replace("tests/", "../"))}`;
 
 const list = new URL("./quick_files.ts", import.meta.url);
 if (Deno.readTextFileSync(list) !== text) {
