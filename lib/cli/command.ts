@@ -84,7 +84,7 @@ export interface Parsing {
 }
 
 /** A valid command line. */
-export type Call = { readonly type: "help"; readonly manual: Manual } | RunCall;
+export type Call = { readonly type: "help"; readonly manual: Manual } | RunCall | UrlCall;
 
 /** A command with its arguments. */
 export interface RunCall {
@@ -94,6 +94,13 @@ export interface RunCall {
   readonly command: Command<unknown>;
   readonly options: unknown;
   readonly settings: CommonSettings;
+}
+
+/** A command with URLs among its arguments. It can read them once the ring has told their names. */
+export interface UrlCall extends Omit<RunCall, "type" | "options"> {
+  readonly type: "urls";
+  readonly urls: readonly string[];
+  readonly readOptions: (names: ReadonlyMap<string, string>) => unknown;
 }
 
 /**
@@ -121,10 +128,14 @@ export async function parseCall(row: Row, args: readonly string[], parsing: Pars
 export function callOf(
   command: Command<unknown>,
   { name, given, args, variables }: { name: string; given: GivenFlags; args: readonly string[]; variables: Variables },
-): RunCall {
-  const options = command.read === undefined ? given : command.read(given, { args, variables });
+): RunCall | UrlCall {
+  const read = (given: GivenFlags) => command.read === undefined ? given : command.read(given, { args, variables });
+  const { urls } = given;
+  const call = urls.length > 0 && command.ring !== "none"
+    ? { type: "urls" as const, urls, readOptions: (names: ReadonlyMap<string, string>) => read(given.withNames(names)) }
+    : { type: "run" as const, options: read(given) };
   const settings = readCommonSettings(given, { variables, usesRing: command.ring !== "none" });
-  return { type: "run", name, command, options, settings };
+  return { ...call, name, command, settings };
 }
 
 /** The subcommands of a command, as rows with names such as `key add`. */

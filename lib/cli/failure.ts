@@ -99,7 +99,7 @@ export function reportFailure(
 
 /** Whether the arguments contain this switch before any `--`, even if they are not valid otherwise. */
 export function asksFor(args: readonly string[], name: "json" | "verbose"): boolean {
-  const spellings = [`--${name}`, `-${name}`, ...(name === "verbose" ? ["-v"] : [])];
+  const spellings = [`--${name}`, `-${name}`, ...(name === "verbose" ? ["-v", "-vv"] : [])];
   return spellings.includes(args.find((arg) => arg === "--" || spellings.includes(arg)) ?? "");
 }
 

@@ -4,7 +4,7 @@ import { describeUnreached } from "../protocol/unreached.ts";
 import { configureLog } from "../runtime/log.ts";
 import { isPlainBuild, readVariable, refuseWithoutPrompt } from "../runtime/permissions.ts";
 import { askOnStderr } from "../runtime/question.ts";
-import { type Call, parseCall, type Parsing, type RunCall } from "./command.ts";
+import { type Call, parseCall, type Parsing, type RunCall, type UrlCall } from "./command.ts";
 import { commands } from "./commands.ts";
 import { findRing, keepAnswering, otherRingWarning, thisMachine } from "./connection/find_ring.ts";
 import { CommandContext, type Outcome } from "./context.ts";
@@ -36,7 +36,7 @@ export async function runCall(call: Call): Promise<ExitCode> {
     return exitCode.done;
   }
   const { name, command: { ring: use }, settings } = call;
-  configureLog({ verbose: settings.verbose, format: "text", quiet: true });
+  configureLog({ verbose: settings.verbose, logsAll: settings.logsAll, format: "text", quiet: true });
   const target = { ...settings, isForServer: use === "prefersFolder", stopsServer: use === "stopsServer" };
   const ring = use === "none" ? { addresses: [] } : findRing(target, thisMachine);
   const context = new CommandContext({ ...settings, ...ring, name });
@@ -50,7 +50,11 @@ export async function runCall(call: Call): Promise<ExitCode> {
 }
 
 /** Calls the function of a command. */
-export async function perform({ command, options }: RunCall, context: CommandContext): Promise<Outcome> {
+export async function perform(call: RunCall | UrlCall, context: CommandContext): Promise<Outcome> {
+  const { command } = call;
+  const options = call.type === "run" ? call.options : call.readOptions(
+    await context.ask(async (client) => (await import("./files/ring_urls.ts")).findNames(client, call.urls)),
+  );
   const isLasting = command.reconnects?.(options);
   using _ = isLasting ? undefined : context.keepConnection();
   using _questions = context.json ? askOnStderr(() => context.showNotes()) : undefined;

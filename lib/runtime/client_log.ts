@@ -1,5 +1,5 @@
 /**
- * The messages of a client, for `--verbose`. The client cannot import `log.ts`: LogTape adds a property to `globalThis`
+ * The messages of a client, for `-vv`. The client cannot import `log.ts`: LogTape adds a property to `globalThis`
  * when it is loaded, and the library leaves the global objects of other people's programs alone.
  */
 
@@ -10,7 +10,7 @@ export function logClient(message: () => string): void {
   write?.(message);
 }
 
-/** Sends all further messages to this function. */
-export function sendClientLog(to: (message: () => string) => void): void {
+/** Sends all further messages to this function, or nowhere. */
+export function sendClientLog(to: typeof write): void {
   write = to;
 }

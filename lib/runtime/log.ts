@@ -2,8 +2,8 @@
  * Logs: what an operator reads on stderr. The only module that imports LogTape.
  *
  * stdout is for results (`listening …`, a file's bytes), stderr for logs. Without `verbose` they are
- * few: warnings, errors, and notes that an operator would want. With it, every message sent and
- * received. Log text carries names and sentences that came from outside, so control characters are
+ * few: warnings, errors, and notes that an operator would want. With it, also the messages that are sent
+ * and received. Log text carries names and sentences that came from outside, so control characters are
  * escaped: nothing that a client sends can move the cursor of an operator's terminal.
  */
 import {
@@ -27,8 +27,10 @@ export type LogFormat = typeof logFormats[number];
 
 /** How to log. */
 export interface LogOptions {
-  /** Everything, every message sent and received included. */
+  /** Adds the level debug, which has the basic messages. */
   readonly verbose: boolean;
+  /** With `verbose`, adds all other messages. */
+  readonly logsAll?: boolean | undefined;
   readonly format: LogFormat;
   /** Warnings and errors only, unless `verbose`. */
   readonly quiet?: boolean;
@@ -53,15 +55,18 @@ export interface Logger {
 
 const root = "ring";
 
-/** Whether there is anybody for what `debug` is told: asked here, as that is far quicker than a logger. */
-let isVerbose = false;
-
+let verboseCount: 0 | 1 | 2 = 0;
 let isJson = false;
 let toJournal = false;
 
 /** The priorities of syslog for the levels (sd-daemon(3)). */
 const priorities: Readonly<Record<string, number>> = { fatal: 2, error: 3, warning: 4, info: 6 };
 const debugPriority = 7;
+
+/** How often `--verbose` was given. To ask this is far quicker than a call of LogTape that writes nothing. */
+export function verbosity(): 0 | 1 | 2 {
+  return verboseCount;
+}
 
 /** Whether the output goes to the journal of systemd. */
 export function logsToJournal(): boolean {
@@ -83,13 +88,13 @@ export function logsJson(): boolean {
  * // 2026-01-31T12:00:00.000Z [WRN] server: Cannot read the disk.
  * ```
  */
-export function configureLog({ verbose, format, quiet = false, isJournal = false }: LogOptions): void {
+export function configureLog({ verbose, logsAll, format, quiet = false, isJournal = false }: LogOptions): void {
   const formatter = format === "json" ? formatJson : textFormatter(isJournal);
   const priorityOf = ({ level }: LogRecord) => isJournal ? `<${priorities[level] ?? debugPriority}>` : "";
   toJournal = isJournal;
-  isVerbose = verbose;
+  verboseCount = !verbose ? 0 : logsAll ? 2 : 1;
   isJson = format === "json";
-  sendClientLog(logger("client").debug);
+  sendClientLog(logsAll ? logger("client").debug : undefined);
   internalErrors.log = logger("server");
   configureSync({
     reset: true,
@@ -107,7 +112,7 @@ export function logger(category: string): Logger {
   // A tagged template takes text as it is; in a plain string LogTape would replace `{…}`.
   return {
     debug: (message, fields) => {
-      if (!isVerbose) return;
+      if (verboseCount === 0) return;
       if (fields === undefined) return inner.debug((log) => log`${textOf(message)}`);
       inner.debug("{message}", () => ({ ...fields(), message: textOf(message) }));
     },

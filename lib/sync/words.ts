@@ -3,9 +3,9 @@ import { system } from "../runtime/system/system.ts";
 
 export { namesText } from "../protocol/records/name.ts";
 
-/** Quotes a word of a command that the user may copy into a shell. */
+/** Quotes a name or a path for a command that the user may copy. `./` keeps a dash from beginning a flag. */
 export function shellWord(word: string): string {
-  return system.shellWord(word);
+  return system.shellWord(word.replace(/^-/, "./-"));
 }
 
 /** A date as `2026-01-31 09:05`, in local time. */

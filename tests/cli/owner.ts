@@ -1,5 +1,5 @@
 /** The owner of a ring, who types commands. The server and the commands run in this process, with real folders. */
-import { assertEquals } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { dirname, join } from "node:path";
 import { setAcl } from "../../lib/cli/access/private.ts";
 import { CommandContext, type Outcome } from "../../lib/cli/context.ts";
@@ -20,7 +20,7 @@ import { eventually } from "../support/eventually.ts";
 import { needs } from "../support/permission.ts";
 import { ask, type HttpRequest } from "../web/exchange.ts";
 import { startWithWork } from "./mirror_work.ts";
-import { parseMirror, parseRun } from "./parse.ts";
+import { parseMirror, parseWords } from "./parse.ts";
 
 /** How long a command waits for the server, in milliseconds: long enough for a very busy machine. */
 const timeoutMs = 60_000;
@@ -82,7 +82,8 @@ export class Owner {
 
   /** Runs a command, such as `sync ~/site/`. */
   async run(line: string): Promise<Outcome & { readonly exitCode: ExitCode; readonly output: string }> {
-    const call = await parseRun(this.wordsOf(line));
+    const call = await parseWords(this.wordsOf(line));
+    assert(call !== undefined && call.type !== "help", `ring ${line} runs no command`);
     const context = this.#contextOf(call.settings);
     const { exitCode = 0, ...outcome } = await perform(call, context);
     // The ID of the next command has to be a later one.

@@ -32,6 +32,8 @@ export interface CommonSettings {
   readonly tls?: TlsFiles;
   readonly json: boolean;
   readonly verbose: boolean;
+  /** Present with a second `--verbose`. */
+  readonly logsAll?: true;
   /** Whether to print errors only. */
   readonly quiet: boolean;
 }
@@ -76,7 +78,8 @@ export const connectionFlags: readonly Flag<CommonSettings>[] = withVariables([
     synonyms: ["host", "hostname", "server", "address", "addr"],
     short: "i",
     value: "IP",
-    help: `the server's IP address (${ipDefaults.join(", then ")})`,
+    portFlag: "port",
+    help: `the server's IP address, or IP:PORT (${ipDefaults.join(", then ")})`,
     sets: (value) => ({ ip: value.host() }),
   },
   {
@@ -121,7 +124,7 @@ export const connectionFlags: readonly Flag<CommonSettings>[] = withVariables([
 export const outputFlags: readonly Flag[] = [
   jsonFlag,
   quietFlag,
-  { name: "verbose", short: "v", help: "print a line for each file, and log every message" },
+  { name: "verbose", short: "v", repeated: true, help: "print a line for each file; twice: also log every message" },
   helpFlag,
 ];
 
@@ -171,7 +174,7 @@ export function readCommonSettings(
   given: GivenFlags,
   { variables, usesRing }: { readonly variables: Variables; readonly usesRing: boolean },
 ): CommonSettings {
-  const output = { json: given.has("json"), quiet: given.has("quiet"), verbose: given.has("verbose") };
+  const output = { json: given.has("json"), quiet: given.has("quiet"), ...readVerbose(given) };
   if (!usesRing) return { timeoutMs: timeoutMsDefault, ...output };
   return {
     timeoutMs: timeoutMsDefault,
@@ -180,4 +183,9 @@ export function readCommonSettings(
     ...clientSecret(given, readEnvironment(variables)),
     ...optional("tls", tlsFiles(given) ?? (given.has("tls") ? {} : undefined)),
   };
+}
+
+/** Reads `--verbose`, which may be given twice. */
+export function readVerbose(given: GivenFlags): Pick<CommonSettings, "verbose" | "logsAll"> {
+  return { verbose: given.has("verbose"), ...(given.isRepeated("verbose") && { logsAll: true }) };
 }

@@ -64,9 +64,7 @@ export class FlagValue {
   wholeNumber({ min, max }: Range): number {
     const number = /^[0-9]{1,15}$/.test(this.text) ? Number(this.text) : NaN;
     if (number >= min && number <= max) return number;
-    const hint = parseAddress(this.text) === undefined
-      ? ""
-      : "; give the host separately, with its own flag, such as --ip";
+    const hint = parseAddress(this.text) === undefined ? "" : "; an address needs a flag such as --ip";
     throw this.mustBe(`a whole number from ${min} to ${max}`, hint);
   }
 
@@ -108,10 +106,7 @@ export class FlagValue {
   host(): string {
     const host = parseHost(this.text);
     if (host !== undefined) return host;
-    const hint = parseAddress(this.text) === undefined
-      ? ""
-      : "; give the port separately, with its own flag, such as --port";
-    throw this.mustBe("an IP address or a host name", hint);
+    throw this.mustBe("an IP address or a host name");
   }
 
   /** Several hosts: each a word of its own, or with commas between them. */
@@ -120,7 +115,7 @@ export class FlagValue {
     const hosts = texts.flatMap((text) => parseHost(text) ?? []);
     if (hosts.length > 0 && hosts.length === texts.length) return [...new Set(hosts)];
     if (texts.length <= 1) return [this.host()];
-    throw this.error(`${this.flag} must be IP addresses or host names, without ports`);
+    throw this.error(`${this.flag} must be IP addresses or host names`);
   }
 
   /** The address of an origin, with a slash at its end. */

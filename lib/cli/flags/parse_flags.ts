@@ -11,6 +11,7 @@
 import { parseArgs } from "@std/cli";
 import { closestString } from "@std/text";
 import { levenshteinDistance } from "@std/text/levenshtein-distance";
+import { parseAddress } from "../../ring/address.ts";
 import { readVariable } from "../../runtime/permissions.ts";
 import { UsageError } from "../errors.ts";
 import { FlagValue } from "./flag_value.ts";
@@ -30,11 +31,13 @@ export interface Flag<Options extends object = object> {
   readonly optional?: true;
   /** Several values may follow, and the flag may be repeated. */
   readonly many?: true;
-  /** The flag may be repeated, each time with one value. */
+  /** The flag may be repeated, each time with one value. The repetitions of a switch are counted. */
   readonly repeated?: true;
+  /** The value may be HOST:PORT, as ring prints addresses. The port then goes to this flag. */
+  readonly portFlag?: string;
   /** The value is the name of an existing file, which may contain curly quotes. */
   readonly existing?: true;
-  /** The value is a file or a folder of the ring: shells complete it with their names. */
+  /** The value is a file or a folder of the ring, or its URL. Shells complete it with their names. */
   readonly isInRing?: true;
   /** The words with which shells complete the value. */
   readonly choices?: readonly string[];
@@ -86,7 +89,7 @@ export class GivenFlags {
   readonly #sources: Sources;
   readonly #argumentName: string;
 
-  /** @param values The values by flag; a switch has none. */
+  /** @param values The values by flag. A switch has one, `true`, for each repetition. */
   constructor(table: FlagTable, values: ReadonlyMap<string, readonly string[]>, sources: Sources = {}) {
     this.#table = table;
     this.#values = values;
@@ -114,6 +117,26 @@ export class GivenFlags {
     const added = new Map(flags.map(({ name, texts }) => [name, texts]));
     const sources = { ...this.#sources, remembered: new Set(added.keys()) };
     return new GivenFlags(this.#table, new Map([...this.#values, ...added]), sources);
+  }
+
+  /** The URLs that stand for files or folders of the ring. */
+  get urls(): readonly string[] {
+    return this.#inRing.flatMap(({ name }) => this.#values.get(name) ?? []).filter((text) =>
+      /^https?:\/\//i.test(text) && URL.canParse(text)
+    );
+  }
+
+  /** The same flags, with names in place of {@linkcode urls}. */
+  withNames(names: ReadonlyMap<string, string>): GivenFlags {
+    const values = new Map(this.#values);
+    for (const { name } of this.#inRing.filter(({ name }) => this.has(name))) {
+      values.set(name, values.get(name)?.map((text) => names.get(text) ?? text) ?? []);
+    }
+    return new GivenFlags(this.#table, values, this.#sources);
+  }
+
+  get #inRing(): readonly Flag[] {
+    return [this.#table.stem ?? [], flagsOf(this.#table)].flat().filter(({ isInRing }) => isInRing);
   }
 
   without(names: readonly string[]): GivenFlags {
@@ -155,6 +178,11 @@ export class GivenFlags {
 
   has(name: string): boolean {
     return this.#values.has(name);
+  }
+
+  /** Whether a switch is given more than once. */
+  isRepeated(name: string): boolean {
+    return (this.#values.get(name)?.length ?? 0) > 0;
   }
 
   /** The value of a flag, or `undefined` if the flag was not given. */
@@ -215,7 +243,7 @@ export function parseFlags(
   const parsed = parseArgs(normalizeArgs(args, { command, flags }), {
     string: ["_", ...valued.map((flag) => flag.name)],
     boolean: flags.filter((flag) => flag.value === undefined).map((flag) => flag.name),
-    collect: valued.map((flag) => flag.name),
+    collect: flags.flatMap(({ name, value, repeated }) => value !== undefined || repeated ? [name] : []),
     alias: Object.fromEntries(flags.flatMap(({ name, short }) => short === undefined ? [] : [[short, name]])),
     unknown: (arg, key) => key === undefined || (unknown.push(arg), false),
   });
@@ -228,7 +256,10 @@ export function parseFlags(
     const isStem = flag === stem;
     // The values may have gone to an unknown flag, which is reported below.
     if (isStem && unknown.length > 0) break;
-    if (parsed[flag.name] === true || isStem) given.set(flag.name, []);
+    // `parseArgs` reads the unknown `-prev` as `-p -r -e -v`.
+    if (unknown.some((arg) => /^-\w/.test(arg) && flag.short && arg.includes(flag.short))) continue;
+    const switches = [parsed[flag.name]].flat().filter((value) => value === true);
+    if (switches.length > 0 || isStem) given.set(flag.name, switches.slice(1).map(String));
     let values = texts(parsed[flag.name]);
     if (isStem && flag.value !== undefined) values = [...values, ...rest.splice(0, 1)];
     else if (values.length === 0) continue;
@@ -242,7 +273,11 @@ export function parseFlags(
   if (rest[0] !== undefined) throw unexpectedArgument(rest[0], suggested);
   const twice = [...ended].find((name) => given.has(name));
   if (twice !== undefined) throw new UsageError(`--${twice} and --no-${twice} cannot be given together`, command);
-  const { values: set, off } = readVariables(flags, { given, ended, variables, command });
+  splitPorts(given, { command, flags });
+  const { values, off } = readVariables(flags, { given, ended, variables, command });
+  const set = new Map(values);
+  splitPorts(set, { command, flags });
+  for (const name of given.keys()) set.delete(name);
   const sources = { fromVariables: new Set(set.keys()), ended: ended.union(off) };
   const all = new GivenFlags(table, new Map([...given, ...set]), sources);
   // A server checks its lasting flags together with those that it remembers.
@@ -255,6 +290,22 @@ interface Known {
   readonly command: string;
   readonly flags: readonly Flag[];
   readonly stem?: Flag | undefined;
+}
+
+/**
+ * Divides each HOST:PORT between its flag and the flag for its port.
+ *
+ * @throws {UsageError} if that gives a flag two ports.
+ */
+function splitPorts(values: Map<string, readonly string[]>, { command, flags }: Known): void {
+  for (const { name, portFlag } of flags) {
+    const texts = values.get(name) ?? [];
+    const ports = texts.flatMap((text) => parseAddress(text)?.port.toString() ?? []);
+    if (portFlag === undefined || ports.length === 0) continue;
+    const all = [...new Set([...ports, ...values.get(portFlag) ?? []])];
+    if (all.length > 1) throw new UsageError(`--${name} can have only one port, not ${all.join(" and ")}`, command);
+    values.set(name, texts.map((text) => parseAddress(text)?.host ?? text)).set(portFlag, all);
+  }
 }
 
 /**

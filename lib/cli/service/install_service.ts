@@ -164,7 +164,7 @@ export function mergeSettings(
           `${flag.many ? "spaces" : "line breaks"}`,
       );
     }
-    values.set(variableOf(flag.name), texts && (flag.value === undefined ? "true" : texts.join(" ")));
+    values.set(variableOf(flag.name), texts && (flag.value ? texts.join(" ") : texts.length > 0 ? "2" : "true"));
   }
   // systemd would take a byte order mark for a part of the first name.
   const kept = text.replace(/^\uFEFF/, "").split("\n").filter((line) =>

@@ -36,7 +36,7 @@ export function wordsOf(
   return flagsOf(table).flatMap((flag) => {
     const texts = textsOf(given, { flag, folder });
     if (texts === undefined) return [];
-    return flag.value ? texts.flatMap((text) => [`--${flag.name}`, text]) : [`--${flag.name}`];
+    return flag.value ? texts.flatMap((text) => [`--${flag.name}`, text]) : ["", ...texts].map(() => `--${flag.name}`);
   });
 }
 

@@ -60,6 +60,8 @@ const commands: [string[], Record<string, unknown>][] = [
   [["--http-ip", "192.168.1.1"], { openHost: "192.168.1.1", web: { ip: "192.168.1.1" } }],
   [["--advertise", "10.0.0.1:5"], { advertise: "10.0.0.1:5", openHost: "10.0.0.1:5" }],
   [["-v"], { verbose: true }],
+  [["-vv"], { verbose: true, logsAll: true }],
+  [["--prev-ip", "127.0.1.1:4044"], { previousIp: "127.0.1.1", previousPort: 4044 }],
   [["--verbose", "--log-format", "json"], { verbose: true, logFormat: "json" }],
 ];
 for (const [args, expected] of commands) {

@@ -35,7 +35,7 @@ for (const { name, count, killed } of losses) {
 }
 
 testOnMachine("a PUT succeeds if a server dies before it confirms it", async (machine) => {
-  const [first, second, third] = await machine.startRing(3, ["-v"]);
+  const [first, second, third] = await machine.startRing(3, ["-vv"]);
   assert(first && second && third);
   // SIGSTOP prevents an acknowledgement, so the PUT is still unfinished at the kill.
   second.kill("SIGSTOP");
@@ -47,7 +47,7 @@ testOnMachine("a PUT succeeds if a server dies before it confirms it", async (ma
 });
 
 testOnMachine("a PUT whose server dies before it answers may have succeeded", async (machine) => {
-  const [first, second] = await machine.startRing(2, ["-v"]);
+  const [first, second] = await machine.startRing(2, ["-vv"]);
   assert(first && second);
   second.kill("SIGSTOP");
   const answer = first.runClient(["--put", "-", "--as", "a"], { stdin: "in flight" });
@@ -61,7 +61,7 @@ testOnMachine("a PUT whose server dies before it answers may have succeeded", as
 });
 
 testOnMachine("a large PUT succeeds if another server dies during it", async (machine) => {
-  const [first, second, third] = await machine.startRing(3, ["-v"]);
+  const [first, second, third] = await machine.startRing(3, ["-vv"]);
   assert(first && second && third);
   const bytes = sampleBytes(4 * 1024 * 1024);
   const body = new HaltingBody(bytes);
@@ -83,7 +83,7 @@ testOnMachine("a large PUT succeeds if another server dies during it", async (ma
 });
 
 testOnMachine("a large PUT whose server dies during it stores nothing", async (machine) => {
-  const [first, second] = await machine.startRing(2, ["-v"]);
+  const [first, second] = await machine.startRing(2, ["-vv"]);
   assert(first && second);
   const body = new HaltingBody(sampleBytes(4 * 1024 * 1024));
   const client = await RingClient.connect(first.address, { timeoutMs });

@@ -34,8 +34,8 @@ testOnMachine("a server without problems writes nothing to its log by default", 
   assertEquals([first.stderr, second.stderr], ["", ""]);
 });
 
-testOnMachine("-v logs every message between servers, including CHECKs", async (machine) => {
-  const [first, second] = await machine.startRing(2, ["-v", "--check-interval", "200ms"]);
+testOnMachine("-vv logs every message between servers", async (machine) => {
+  const [first, second] = await machine.startRing(2, ["-vv", "--check-interval", "200ms"]);
   assert(first && second);
   await putText(first, "a");
   for (const server of [first, second]) {
@@ -49,6 +49,24 @@ testOnMachine("-v logs every message between servers, including CHECKs", async (
   }
   assertMatch(first.stderr, /PUT/);
   assertMatch(second.stderr, /FORWARD/);
+});
+
+testOnMachine("-v logs only the messages of the README's table, with the names of their files", async (machine) => {
+  const [first, second] = await machine.startRing(2, ["-v", "--check-interval", "200ms"]);
+  assert(first && second);
+  await putText(first, "a");
+  Deno.mkdirSync(machine.path("site"));
+  for (const name of ["b", "c"]) Deno.writeTextFileSync(machine.path(`site/${name}`), name);
+  for (const args of [["--put", "site"], ["--get", "d"], ["--delete", "a"]]) await first.runClient(args);
+  for (const text of ['PUT "a"', 'PUT "b", PUT "c"', 'GET "d"', 'DELETE "a"']) {
+    await eventually(() => first.stderr.includes(`sent FORWARD ${text} to ${second.address}`), { what: text });
+    await eventually(() => second.stderr.includes(`received FORWARD ${text} from ${first.address}`), { what: text });
+  }
+  await eventually(() => checksSent(first.stderr) > 0, { what: "a CHECK" });
+  const log = first.stderr + second.stderr;
+  const types = new Set(Array.from(log.matchAll(/(?:sent|received) ([A-Z]+)/g), ([, type]) => type));
+  assertEquals([...types].sort(), ["CHECK", "DELETE", "FORWARD", "GET", "INSERT", "PUT"]);
+  assertEquals(log.includes("_ring/"), false, log);
 });
 
 testOnMachine("--log-format json prints only JSON, one object per line", async (machine) => {

@@ -27,7 +27,7 @@ import { emptySha256, type FileRecord } from "../../../ring/file_record.ts";
 import type { Member, MemberId } from "../../../ring/membership/member.ts";
 import { BoundedMap } from "../../../runtime/bounded_map.ts";
 import { internalErrors } from "../../../runtime/internal_errors.ts";
-import { logger } from "../../../runtime/log.ts";
+import { logger, verbosity } from "../../../runtime/log.ts";
 import type { Refusals } from "../../../status/traffic/activity.ts";
 import type { StagedNeed } from "../../../storage/space/staged_need.ts";
 import type { BodyReader, Store } from "../../../storage/store.ts";
@@ -382,7 +382,7 @@ export class BodyTransfers {
       if (body.isLost) return;
       try {
         const next = connections.take(address) ?? await connections.dial(address);
-        log.debug(() => `sent BODY of ${size} bytes to ${address}`);
+        if (verbosity() === 2) log.debug(`sent BODY of ${size} bytes to ${address}`);
         const head = { type: "BODY", from: self, to: id, upload: name, visited, size } as const;
         const more = { ...optional("label", upload.label), ...(upload.isInParts && { isInParts: true as const }) };
         next.connection.send(encodeRequest({ ...head, ...more, ...upload.passed })).catch(() => {});
