@@ -1,19 +1,18 @@
-/** The domains that `ring service --install` would drop: its `--domain` replaces the whole list. */
+/** The former domains that `ring service --install --domain` does not name. To drop one takes its site down. */
 import { isIP } from "node:net";
 import { printable } from "../../protocol/records/name.ts";
 import { askLine } from "../../runtime/question.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { shellWord } from "../../sync/words.ts";
 import { domainNameIn } from "../server/server_flags.ts";
 
-/** The values of `--domain` to install, and a warning if they lack a name without the user's consent. */
+/** The values of `--domain` to install, and a warning if the user has not chosen them. */
 export interface ChosenDomains {
   readonly domains: readonly string[];
   readonly warning?: string;
 }
 
 /**
- * Compares the given values of `--domain` with the former ones. Asks about each missing name; only a clear no drops it.
+ * Compares the given values of `--domain` with the former ones. Only a clear no at a terminal drops a missing name.
  * A new IP address replaces a missing one of its family without a question.
  *
  * @throws {LocalError} after Ctrl-C or Ctrl-D.
@@ -36,11 +35,9 @@ export function chooseDomains(
   // A flag such as `--tls-cert` excludes all domains.
   if (given.length === 0 || missing.length === 0) return { domains: given, warning: lossOf(dropped) };
   if (!canAsk) {
-    const flags = [...all.values()].map((text) => `--domain ${shellWord(text)}`).join(" ");
-    return {
-      domains: given,
-      warning: `${lossOf(dropped)}. To serve all names, run: sudo ring service --install ${flags}`,
-    };
+    const warning = `The service keeps --domain ${missing.join(" ")}. To drop a name, repeat this command at a ` +
+      "terminal, or edit RING_DOMAIN in /etc/ring.env and restart the service";
+    return { domains: [...all.values()], warning };
   }
   for (const name of missing) {
     const answer = askLine(`This server also serves ${printable(name)}. Keep that domain? [Y/n]`);

@@ -26,12 +26,10 @@ Deno.test("another order, spelling or folder of the same domains needs no questi
   for (const line of ["b.org=b/ a.org", "A.org. b.org=b", "a.org=a/ b.org c.org"]) assertEquals(install(line), line);
 });
 
-Deno.test("a script gets the domains that it names, and the command for all", () => {
-  assertEquals(chooseDomains(["c.org"], { former, canAsk: false }), {
-    domains: ["c.org"],
-    warning: "The service no longer has --domain a.org b.org. To serve all names, run: " +
-      "sudo ring service --install --domain a.org --domain 'b.org=b/' --domain c.org",
-  });
+Deno.test("a script takes no site down: it keeps the domains that it does not name, and says so", () => {
+  const { domains, warning } = chooseDomains(["c.org"], { former, canAsk: false });
+  assertEquals(domains, ["a.org", "b.org=b/", "c.org"]);
+  assertEquals(warning?.split(". ")[0], "The service keeps --domain a.org b.org");
 });
 
 Deno.test("a flag that excludes all domains names them", () => {

@@ -33,11 +33,10 @@ export async function correctSlips({ rented, home }: Record<"rented" | "home", D
     ${install} --data /mnt/disk/ring && sudo ring get www/index.html`);
 }
 
-/** Names only the new one of two domains, and then types the command in the warning. */
+/** Names only the new one of two domains. */
 export async function forgetDomain(machine: DebianMachine): Promise<void> {
   await machine.type(`${install} --domain a.test --agree --acme https://127.0.0.1:14000/`);
   const output = await machine.type(`${install} --domain b.test=b/`);
-  const [, command] = /no longer has --domain a\.test.* run: (.*)/.exec(output) ?? [];
-  assert(command !== undefined, output);
-  await machine.type(`${command} && sudo grep 'RING_DOMAIN="a.test b.test=b/"' /etc/ring.env`);
+  assert(output.includes("keeps --domain a.test"), output);
+  await machine.type(`sudo grep 'RING_DOMAIN="a.test b.test=b/"' /etc/ring.env`);
 }
