@@ -3,6 +3,7 @@
  * all flags of a server, and those with which a client finds its ring.
  *
  * - A switch is `true` or `false`; `RING_VERBOSE=2` is `-vv`. Several values are separated by spaces.
+ * - `false` also ends a flag with a value that a server remembers.
  * - An empty variable counts as not set.
  * - The command line wins: a variable is ignored if its flag is given there, or a flag that excludes or ends it.
  * - Kubernetes sets `RING_PORT=tcp://10.0.0.1:4043` if there is a service with the name `ring`. Such a value is
@@ -55,7 +56,8 @@ export function readVariables(
     const isIgnored = given.has(name) || excluded.has(name) ||
       (needs.length > 0 && needs.every((other) => excluded.has(other)));
     if (text === "" || isIgnored || linkedAddress.test(text)) continue;
-    if (flag.value !== undefined) values.set(name, flag.many ? text.split(/\s+/) : [text]);
+    if (flag.isLasting && text === "false") off.add(name);
+    else if (flag.value !== undefined) values.set(name, flag.many ? text.split(/\s+/) : [text]);
     else if (flag.repeated && text === "2") values.set(name, ["true"]);
     else if (readSwitch(text, { name, command })) values.set(name, []);
     else off.add(name);

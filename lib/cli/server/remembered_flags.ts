@@ -23,8 +23,8 @@ export interface RememberingCommand extends ServeCommand {
 }
 
 /**
- * Reads the flags of `ring server`. `isComplete` if they are the settings of a service or a container: these get only
- * the retention that 1.4.0 has kept for them.
+ * Reads the flags of `ring server`. `isComplete` if they are the settings of a service or a container: these remember
+ * only a long retention.
  *
  * @throws {UsageError} if the flags are not valid.
  * @throws {ServerError} if the flags of the last start cannot be read.
@@ -68,8 +68,7 @@ function findKept(
 
 function readRecorded(folder: string, { isComplete }: { readonly isComplete: boolean }): readonly LastingFlag[] {
   if (!isComplete) return readLastingFlags(folder);
-  const recorded = ignoring([ServerError], () => readLastingFlags(folder)) ?? [];
-  return recorded.filter(({ missingSince }) => missingSince !== undefined);
+  return ignoring([ServerError], () => readLastingFlags(folder, { onlyRetention: true })) ?? [];
 }
 
 /** Whether the flag `other` is given, and cannot go with the flag `name`. */

@@ -69,8 +69,9 @@ export async function installServer(
     [dropInFile, foldersDropIn(writtenFolders(command, "/"))],
   ]);
   const data = dataFolderOf(command);
-  const ended = findRecorded(data).filter(({ name, missingSince }) =>
-    missingSince === undefined && !command.lastingFlags.some((flag) => flag.name === name)
+  const kept = findRecorded(data, { onlyRetention: true }).filter(({ name }) => !variables.has(variableOf(name)));
+  const ended = findRecorded(data).filter(({ name }) =>
+    ![...command.lastingFlags, ...kept].some((flag) => flag.name === name)
   );
   const startedAt = Math.floor(Date.now() / 1000);
   writeFiles(after);
@@ -133,8 +134,9 @@ function domainsIn(settings: string): readonly string[] {
 }
 
 /** The lasting flags of the server's last start. The settings replace them, so a damaged file does not matter. */
-function findRecorded(data: string | undefined): readonly LastingFlag[] {
-  return (data === undefined ? undefined : ignoring([ServerError], () => readLastingFlags(data))) ?? [];
+function findRecorded(data: string | undefined, { onlyRetention = false } = {}): readonly LastingFlag[] {
+  return (data === undefined ? undefined : ignoring([ServerError], () => readLastingFlags(data, { onlyRetention }))) ??
+    [];
 }
 
 /**
@@ -165,6 +167,8 @@ export function mergeSettings(
       );
     }
     values.set(variableOf(flag.name), texts && (flag.value ? texts.join(" ") : texts.length > 0 ? "2" : "true"));
+    // Even a service remembers a retention that its settings do not end.
+    if (given.ends(flag.name) && flag.name.startsWith("keep-")) values.set(variableOf(flag.name), "false");
   }
   // systemd would take a byte order mark for a part of the first name.
   const kept = text.replace(/^\uFEFF/, "").split("\n").filter((line) =>

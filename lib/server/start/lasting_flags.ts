@@ -37,12 +37,12 @@ export function flagsPathIn(folder: string): string {
 }
 
 /**
- * The flags with which the server in a folder has last run. Of those that 1.4.0 has recorded as missing, only a
- * retention counts that was still in effect.
+ * The flags with which the server in a folder has last run. A retention that is longer than the default always counts,
+ * as its end deletes versions. Other flags do not count with `onlyRetention`, or if 1.4.0 has recorded them as missing.
  *
  * @throws {ServerError} if the file is damaged.
  */
-export function readLastingFlags(folder: string): readonly LastingFlag[] {
+export function readLastingFlags(folder: string, { onlyRetention = false } = {}): readonly LastingFlag[] {
   const path = flagsPathIn(folder);
   // The store reports a folder that cannot be used.
   if (!existsSync(path)) return [];
@@ -52,9 +52,9 @@ export function readLastingFlags(folder: string): readonly LastingFlag[] {
       path,
     );
     return flags.filter(({ name, missingSince }) =>
-      missingSince === undefined || (name === "keep-versions" && keepVersionsMs > keepMsDefault) ||
+      (missingSince === undefined && !onlyRetention) || (name === "keep-versions" && keepVersionsMs > keepMsDefault) ||
       (name === "keep-at-least" && keepAtLeastMs > 0)
-    );
+    ).map(({ name, texts }) => ({ name, texts }));
   } catch (cause) {
     if (![SyntaxError, ProtocolError, Deno.errors.PermissionDenied].some((kind) => cause instanceof kind)) throw cause;
     throw new ServerError(

@@ -4,7 +4,7 @@ import { UsageError } from "../../../lib/cli/errors.ts";
 import { parseFlags } from "../../../lib/cli/flags/parse_flags.ts";
 import { describeRemembered, explainRemembered, readWithRemembered } from "../../../lib/cli/server/remembered_flags.ts";
 import { parseServerCommand, serverFlags } from "../../../lib/cli/server/server_flags.ts";
-import { mergeSettings } from "../../../lib/cli/service/install_service.ts";
+import { mergeSettings, parseSettings } from "../../../lib/cli/service/install_service.ts";
 import { reachOf } from "../../../lib/cli/start/reach.ts";
 import { ServerError } from "../../../lib/server/options.ts";
 import { describeFlags, flagsPathIn, LastingFlags } from "../../../lib/server/start/lasting_flags.ts";
@@ -72,9 +72,17 @@ testInDirectory("a taken port is put down to its remembered flag, or else to the
   }
 });
 
-testInDirectory("the settings of a service or a container are complete", (folder) => {
+testInDirectory("a service or a container remembers only a long retention, until its settings end that", (folder) => {
   start(folder, all);
-  assertEquals([start(folder, "--min-copies 2", { isComplete: true }).has, start(folder).has], ["", "--min-copies 2"]);
+  assertEquals(start(folder, "--min-copies 2", { isComplete: true }).has, "--keep-versions 365d");
+  assertEquals(start(folder, "", { isComplete: true }).options.keepVersionsMs, 365 * dayMs);
+  const ended = mergeSettings("", { args: ["--no-keep-versions"], folder: "/", variables: () => undefined });
+  const environment = new Map(
+    parseSettings(mergeSettings(ended, { args: [], folder: "/", variables: () => undefined })),
+  );
+  assertEquals([start(folder, "", { isComplete: true, environment }).has, start(folder).has], ["", ""]);
+  start(folder, "--keep-versions 0");
+  assertEquals(start(folder, "", { isComplete: true }).has, "");
 });
 
 Deno.test("--no-… removes a flag from the settings of a service, with those that need it", () => {

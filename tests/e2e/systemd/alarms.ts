@@ -85,9 +85,9 @@ export async function loseFlag(machine: DebianMachine): Promise<void> {
   await machine.type(`sudo ring service --install --keep-versions 365d &&
     sudo sed -i /RING_KEEP_VERSIONS/d /etc/ring.env && sudo systemctl stop ring`);
   assertStringIncludes((await machine.tryTyping("sudo ring status")).output, "journalctl -u ring");
-  assertMatch(await machine.type("sudo systemctl start ring && sudo ring status"), /without its --keep-versions/);
-  const output = await machine.type("sudo ring service --install");
-  assert(output.includes("no longer has --keep-versions 365d") && !output.includes("without its"), output);
+  await machine.type("sudo systemctl start ring && sudo journalctl -u ring | grep 'remembers --keep-versions 365d'");
+  const output = await machine.type("sudo ring service --install --no-keep-versions");
+  assertStringIncludes(output, "no longer has --keep-versions 365d");
 }
 
 /** Lets the first night of a backup lack its disk: one in /etc/fstab, and one that was mounted by hand. */
