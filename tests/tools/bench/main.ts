@@ -11,6 +11,8 @@
  *
  * So does `bad-day [--scene NAME] [--files N]`, which needs root, and is played once (`bad_day/bad_day.ts`).
  *
+ * So does `growth [--scene NAME] [--files N]`, which times each feature once at two sizes (`growth/growth.ts`).
+ *
  * So does `slow-line [--row TEXT]`, which needs root, and is measured once (`slow_line/slow_line.ts`).
  */
 import { parseArgs } from "@std/cli";
@@ -20,6 +22,8 @@ import { compare } from "./compare.ts";
 import { comparisons } from "./compare/comparisons.ts";
 import { measureForming } from "./forming.ts";
 import { measureGrade } from "./grade.ts";
+import { measureGrowth } from "./growth/growth.ts";
+import { growthScenes } from "./growth/scenes.ts";
 import { measureHeal } from "./heal.ts";
 import { measureHttp } from "./http.ts";
 import { measureHugeFile } from "./huge_file.ts";
@@ -65,6 +69,7 @@ const measurements: ReadonlyMap<string, () => Promise<Figures>> = new Map([
 ]);
 
 const badDayName = "bad-day";
+const growthName = "growth";
 const slowLineName = "slow-line";
 
 /** Measurements that take minutes, and run only if `--only` names them. */
@@ -80,6 +85,7 @@ const onDemand: ReadonlySet<string> = new Set([...[
   "meanwhile",
   "grade",
   badDayName,
+  growthName,
   slowLineName,
 ]]);
 
@@ -101,9 +107,10 @@ if (rounds !== undefined && !(Number.isInteger(rounds) && rounds >= 1)) {
 const named = new Set((Array.isArray(flags.only) ? flags.only : []).map(String));
 for (const name of named) if (!isKnown(name)) refuse(`--only ${name}`);
 const sceneNames = (Array.isArray(flags.scene) ? flags.scene : []).map(String);
-for (const name of sceneNames) if (!named.has(badDayName) || !scenes.has(name)) refuse(`--scene ${name}`);
+const knownScenes = named.has(badDayName) ? scenes : named.has(growthName) ? growthScenes : undefined;
+for (const name of sceneNames) if (!knownScenes?.has(name)) refuse(`--scene ${name}`);
 const files = flags.files === undefined ? undefined : Number(flags.files);
-if (files !== undefined && !(named.has(badDayName) && Number.isInteger(files) && files >= 1)) {
+if (files !== undefined && !(knownScenes !== undefined && Number.isInteger(files) && files >= 1)) {
   refuse(`--files ${flags.files}`);
 }
 const rowTexts = (Array.isArray(flags.row) ? flags.row : []).map(String);
@@ -112,6 +119,7 @@ const own = new Map([...measurements].filter(([name]) => isChosen(name)));
 const compared = new Map([...comparisons].filter(([name]) => named.has(peersName) || isChosen(name)));
 if (own.size > 0) await measureOwn(own, rounds ?? ownRoundsDefault);
 if (compared.size > 0 && !await compare(compared, rounds ?? peerRoundsDefault)) Deno.exit(1);
+if (isChosen(growthName)) await measureGrowth({ sceneNames, files });
 if (isChosen(slowLineName)) Deno.exitCode = await measureSlowLine(rowTexts);
 if (isChosen(badDayName)) Deno.exit(await playBadDay({ sceneNames, files }) || Deno.exitCode);
 
@@ -134,7 +142,8 @@ async function measureOwn(chosen: ReadonlyMap<string, () => Promise<Figures>>, r
 }
 
 function isKnown(name: string): boolean {
-  return [peersName, badDayName, slowLineName].includes(name) || measurements.has(name) || comparisons.has(name);
+  return [peersName, badDayName, growthName, slowLineName].includes(name) || measurements.has(name) ||
+    comparisons.has(name);
 }
 
 /** Whether a measurement runs: `--only` names it, or there is no `--only`, and it is not in {@linkcode onDemand}. */
@@ -143,12 +152,13 @@ function isChosen(name: string): boolean {
 }
 
 function refuse(argument: string): never {
-  const names = [...measurements.keys(), badDayName, slowLineName].join(", ");
+  const names = [...measurements.keys(), badDayName, growthName, slowLineName].join(", ");
   const rows = [...comparisons.keys()].join(", ");
   console.error(
     `Cannot take ${argument}; there are --rounds N and --only NAME: ${names}; ${peersName} for ` +
       `all that is compared, or ${rows} (without --only, all but ${[...onDemand].join(", ")}). ` +
       `With ${badDayName}, there are --files N and --scene NAME: ${[...scenes.keys()].join(", ")}. ` +
+      `With ${growthName}, too: ${[...growthScenes.keys()].join(", ")}. ` +
       `With ${slowLineName}, there is --row TEXT.`,
   );
   Deno.exit(2);
