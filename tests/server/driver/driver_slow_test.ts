@@ -200,6 +200,37 @@ Deno.test("Driver stores a change of many files when the last one is in place", 
   assertEquals(["a", "b", "c"].map((name) => store.look(name)?.size), [0, 0, 0]);
 });
 
+Deno.test("Driver answers a long change before its first step, and lets the command list its files first", async () => {
+  await using fixture = new Fixture();
+  const { driver, store } = fixture;
+  const body = encodeList(
+    Array.from({ length: batchWritesMax + 1 }, (_, index) => ({ name: `${index}`, sha256: emptySha256, size: 0 })),
+  );
+  const list = { sha256: sha256Of(body), size: body.length };
+  await driver.request({ ...put(stagingFolder + list.sha256), ...list, body });
+  let [now, steps] = [performance.now(), 0];
+  using _ = replaceMethod(performance, "now", () => () => now);
+  store.applyChange = () => ++steps < 100;
+  const stepsAfter = async (ms: number) => {
+    now += ms;
+    for (let turn = 0; turn < 3; turn++) await nextTurn();
+    return steps;
+  };
+  const { answer } = await driver.request({ type: "CHANGE", item: changeName, list });
+  assertEquals([answer.status, await stepsAfter(0)], [200, 0]);
+  // Each page extends the wait, but a long list cannot stop the steps.
+  const seen: number[] = [];
+  for (let page = 0; page < 6; page++) {
+    driver.rememberListed([], driver.filesVersion);
+    seen.push(await stepsAfter(90));
+  }
+  assertEquals(seen, [0, 0, 0, 0, 0, 1]);
+  // The clock stands still from here on: other work ends the wait.
+  assertEquals((await driver.request(put("other"))).answer.status, 201);
+  await driver.writes.whenChangeApplied();
+  assertEquals(steps, 100);
+});
+
 Deno.test("Driver begins the time limit of a change when the last one is in place", async () => {
   await using fixture = new Fixture();
   const { driver, store } = fixture;
