@@ -49,8 +49,11 @@ export const columnNames: readonly string[] = [...[
   "modified",
 ], ...["checksum", "more", "body"]];
 
-/** Selects the hash in hexadecimal digits: a text is quicker to return than bytes. */
-export const hashColumn = "iif(typeof(sha256) = 'blob', lower(hex(sha256)), NULL)";
+/**
+ * Selects the hash in capital hexadecimal digits: a text is quicker to return than bytes. Only a blob is not less than
+ * the empty one. With `typeof` and `lower`, a row would take a third longer to read.
+ */
+export const hashColumn = "iif(sha256 >= x'', hex(sha256), NULL)";
 
 /** The columns of a record. */
 export const columns = `
@@ -70,18 +73,16 @@ export class RecordQuery {
 
   /** Returns the first row, if there is one. */
   get(...values: SQLInputValue[]): RecordRow | undefined {
-    const row = this.#statement.get(...values);
-    return row === undefined ? undefined : asArray(row);
+    const row: unknown = this.#statement.get(...values);
+    assert(row === undefined || Array.isArray(row), "a row is an array");
+    return row;
   }
 
   all(...values: SQLInputValue[]): RecordRow[] {
-    return this.#statement.all(...values).map(asArray);
+    const rows: unknown[] = this.#statement.all(...values);
+    assert(rows.every(Array.isArray), "rows are arrays");
+    return rows;
   }
-}
-
-function asArray(row: unknown): RecordRow {
-  assert(Array.isArray(row), "a row is an array");
-  return row;
 }
 
 /** Decodes the record in a row; `undefined` if there is no row, or its checksum is wrong. */
@@ -92,7 +93,7 @@ export function decodeRecord(row: RecordRow | undefined): FileRecord | undefined
   if (typeof sha256 !== "string" || typeof size !== "bigint") return undefined;
   if (typeof contentType !== "string") return undefined;
   if (modified !== null && typeof modified !== "bigint") return undefined;
-  const record: Writable<FileRecord> = { name, stamp, sha256, size: Number(size), contentType };
+  const record: Writable<FileRecord> = { name, stamp, sha256: sha256.toLowerCase(), size: Number(size), contentType };
   if (modified !== null) record.modified = Number(modified);
   if (state !== 0n) record.deleted = true;
   if (typeof more === "string") record.more = more;
