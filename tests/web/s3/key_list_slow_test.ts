@@ -90,3 +90,17 @@ testWithNet("a list in pages of any length has each key and prefix once, in orde
     }
   }
 });
+
+testWithNet("a list has the ETag and the checksum of each object, whatever its metadata is called", async () => {
+  await using ring = await startS3Ring();
+  const s3 = clientOf(ring);
+  await s3({ method: "PUT", target: "/b01" });
+  const meta = { "x-amz-meta-etag": "other", "x-amz-meta-sum": '{"algorithm":"SHA1"}' };
+  const sum = { "x-amz-checksum-crc32": "6Le+Qw==" };
+  const tags: (string | undefined)[] = [];
+  for (const [key, headers] of [{}, meta, sum, { ...meta, ...sum }].entries()) {
+    tags.push((await s3({ method: "PUT", target: `/b01/${key}`, headers, body: "a" })).header("etag"));
+  }
+  const list = await s3("/b01?list-type=2");
+  assertEquals([textsIn(list, "ETag"), textsIn(list, "ChecksumAlgorithm")], [tags, ["CRC32", "CRC32"]]);
+});

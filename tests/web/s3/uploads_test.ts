@@ -2,7 +2,9 @@
 import { assertEquals } from "@std/assert";
 import { createHash } from "node:crypto";
 import { ResourceError } from "../../../lib/files/problem.ts";
+import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { spaced } from "../../../lib/web/s3/upload_messages.ts";
+import { replaceMethod } from "../../server/double.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { md5, partList } from "./multipart.ts";
 import { clientOf, startS3Ring, textsIn } from "./s3_ring.ts";
@@ -51,6 +53,28 @@ testWithNet("the first part with which an upload gets too large is refused, at e
   assertEquals(await send(a, 3, { body: "1234567" }), "EntityTooLarge");
   const sizes = textsIn(await a(`/b01/a?uploadId=${id}`), "Size");
   assertEquals(sizes, ["4", "6"]);
+});
+
+testWithNet("only the first parts of an upload, and one that exceeds the limit, read the earlier parts", async () => {
+  await using ring = await startS3Ring({ web: { fileBytesMax: 80 } });
+  const s3 = clientOf(ring);
+  await s3({ method: "PUT", target: "/b01" });
+  const [id = ""] = textsIn(await s3({ method: "POST", target: "/b01/a?uploads" }), "UploadId");
+  let [number, lists] = [0, 0];
+  using _ = replaceMethod(MemoryStore.prototype, "scan", (scan) =>
+    function (this: MemoryStore, options) {
+      if (options.prefix?.includes(id)) lists++;
+      return scan.call(this, options);
+    });
+  const send = async (count: number) => {
+    const answers = new Set<string | number>();
+    for (lists = 0; count > 0; count--) {
+      const answer = await s3({ method: "PUT", target: `/b01/a?uploadId=${id}&partNumber=${++number}`, body: "12" });
+      answers.add(textsIn(answer, "Code")[0] ?? answer.status);
+    }
+    return [...answers, lists > 0];
+  };
+  assertEquals([await send(16), await send(24), await send(1)], [[200, true], [200, false], ["EntityTooLarge", true]]);
 });
 
 testWithNet("a part is copied from another object, with a checksum of the whole", async () => {
