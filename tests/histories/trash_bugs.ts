@@ -14,8 +14,8 @@ export const trashBugs: readonly PlantedBug[] = [
     name: "the bin lacks files that had several versions",
     rule: "trash",
     file: "lib/files/trash/trash.ts",
-    find: "= this.filesOf(name);",
-    replace: "= this.filesOf(name).filter(({ contents }) => contents.length === 1);",
+    find: "= this.filesOf(name, records);",
+    replace: "= this.filesOf(name, records).filter(({ contents }) => contents.length === 1);",
   },
   {
     name: "the bin lacks a file whose name a moved file has had since",

@@ -8,7 +8,7 @@ import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import type { FileChange, Files, NameOptions, WriteRequest } from "../backend.ts";
 import { isTooLong } from "./permission.ts";
-import { recordOfName, recordOfSource } from "./put_by.ts";
+import { inheritedFrom, recordOfName, recordOfSource } from "./put_by.ts";
 
 type Records = Pick<Files, "look" | "past" | "folderOf">;
 
@@ -37,7 +37,7 @@ function withOwnerMark(
   if (stated === false) return { ...line, more: withFacts(line.more, { ownerOnly: undefined }) };
   if (stated || line.sha256 === undefined || !backend.folderOf(line.name).hasRecords) return line;
   const before = [
-    recordOfName(backend, backend.look(line.name)),
+    recordOfName(backend, inheritedFrom(line, backend.look(line.name))),
     ...sources.map((one) => recordOfSource(backend, one)),
   ];
   if (!before.some((record) => record && factOf(record, "ownerOnly"))) return line;

@@ -3,8 +3,9 @@ import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { PlanAnswer, PlannedStep } from "../../protocol/requests.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
-import { Turns } from "../../runtime/turn.ts";
+import { forEachAtOnce } from "../../runtime/pool.ts";
 import { findRecord } from "../find_file.ts";
 import { haveSameContent } from "../versions/past_steps.ts";
 import type { HistorySource } from "./history_source.ts";
@@ -21,15 +22,10 @@ export async function answerPlan(
 ): Promise<PlanAnswer> {
   const { steps, ...answer } = plan.answer(rest);
   const onlyCopies = new Set<string>();
-  const turns = new Turns();
-  for (let start = 0; start < plan.copied.length; start += checkedAtOnce) {
-    await Promise.all(
-      plan.copied.slice(start, start + checkedAtOnce).map(async (name) => {
-        if (await isOnlyCopy(source, name)) onlyCopies.add(name);
-      }),
-    );
-    await turns.share();
-  }
+  await forEachAtOnce(plan.copied, {
+    atOnce: checkedAtOnce,
+    act: async ([name, records]) => await isOnlyCopy(source, records) && onlyCopies.add(name),
+  });
   const keep = ({ item, replaces }: PlannedStep): PlannedStep => ({ item, replaces, changed: true, moved: true });
   return { ...answer, steps: steps.map((step) => onlyCopies.has(step.item) ? keep(step) : step) };
 }
@@ -38,10 +34,8 @@ export async function answerPlan(
  * Whether the content of a file came from a bucket that does not have it now, as far as this is known. The ring keeps
  * no older versions of files in a bucket.
  */
-async function isOnlyCopy({ history, files }: HistorySource, name: string): Promise<boolean> {
-  if (files === undefined) return false;
-  const [current, ...older] = history.versions(name);
-  if (current === undefined) return false;
+async function isOnlyCopy({ files }: HistorySource, [current, ...older]: readonly FileRecord[]): Promise<boolean> {
+  if (files === undefined || current === undefined) return false;
   const same = [current, ...older.filter((version) => haveSameContent(version, current))];
   const copy = same.find((version) => factOf(version, "from") !== undefined);
   if (copy !== undefined) {

@@ -9,8 +9,8 @@ import { type FileRecord, pageBytesMax, pageRecordsMax } from "../../ring/file_r
 export class PlanPage {
   readonly #steps: PlannedStep[] = [];
   #bytes = 0;
-  /** The files that steps would replace or delete, and whose content may have come from a bucket. */
-  readonly copied: string[] = [];
+  /** The records of the files that steps would replace or delete, and whose content may have come from a bucket. */
+  readonly copied = new Map<string, readonly FileRecord[]>();
 
   get isFull(): boolean {
     return this.#steps.length >= pageRecordsMax || this.#bytes >= pageBytesMax;
@@ -20,7 +20,7 @@ export class PlanPage {
   add(step: PlannedStep, records: readonly FileRecord[] = []): void {
     this.#steps.push(step);
     const removes = !step.changed && !step.lost && step.replaces !== "";
-    if (removes && records.some(mayBeCopy)) this.copied.push(step.item);
+    if (removes && records.some(mayBeCopy)) this.copied.set(step.item, records);
     // UTF-8 has at most three bytes for a UTF-16 unit.
     this.#bytes += 3 * JSON.stringify(step).length;
   }

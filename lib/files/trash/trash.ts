@@ -171,10 +171,11 @@ export class Trash {
 
   /** The files of a name that were deleted since a time, the newest first. A log counts only with its database. */
   async findAll(name: string, since = 0): Promise<{ file: DeletedFile | undefined; others: readonly DeletedFile[] }> {
-    const files = this.filesOf(name);
+    const records = this.#past.versions(name);
+    const files = this.filesOf(name, records);
     const kept = files.map((file) => this.#keptCopyOf(file));
     const index = files.findIndex(({ end }) => end.type === "deleted" && !end.isReplacedAtOnce);
-    const isLast = kept[index] && this.liveFile(name) === undefined && !this.#lacksLater(kept[index]);
+    const isLast = kept[index] && this.liveFile(name) === undefined && !this.#lacksLater(kept[index], records);
     const last = isLast ? kept[index] : undefined;
     if (await this.isLog(name)) {
       const database = last && await this.find(databaseOf(name), since);
@@ -183,15 +184,15 @@ export class Trash {
     const all = kept.filter((one) => one !== undefined).filter(({ record, deletion }) =>
       stampMillis(deletion.stamp) >= since &&
       // Each form of Unicode lists its own files.
-      (record.name === name || this.#past.versions(name).every((other) => other.name !== name))
+      (record.name === name || records.every((other) => other.name !== name))
     );
     const file = last && all.includes(last) && !await this.#hasLaterLog(last) ? last : undefined;
     return { file, others: all.filter((one) => one !== file) };
   }
 
   /** All files that have had a name, the newest first. */
-  filesOf(name: string): readonly NamedFile[] {
-    return splitIntoFiles(this.#past.versions(name), (other) => this.#past.versions(other));
+  filesOf(name: string, records = this.#past.versions(name)): readonly NamedFile[] {
+    return splitIntoFiles(records, (other) => this.#past.versions(other));
   }
 
   #keptCopyOf({ contents: [record], end }: NamedFile): DeletedFile | undefined {
@@ -207,8 +208,8 @@ export class Trash {
   }
 
   /** Whether a later file has had the name, and was deleted before this server stored it. */
-  #lacksLater({ deletion }: DeletedFile): boolean {
-    const later = this.#past.versions(deletion.name).filter(({ stamp }) => stamp >= deletion.stamp);
+  #lacksLater({ deletion }: DeletedFile, records: readonly FileRecord[]): boolean {
+    const later = records.filter(({ stamp }) => stamp >= deletion.stamp);
     return this.#past.read((store) =>
       later.some((record, index) => {
         const next = later[index - 1];

@@ -106,7 +106,7 @@ export const dueFileBugs: readonly PlantedBug[] = [
     name: "the trash restores an earlier file in the place of a due one",
     rule: "dueUndo",
     file: "lib/files/trash/trash.ts",
-    find: " && !this.#lacksLater(kept[index])",
+    find: " && !this.#lacksLater(kept[index], records)",
     replace: "",
   },
 ];
