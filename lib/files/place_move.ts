@@ -23,6 +23,10 @@ export class Moves {
   /** The files and folders that are moved away, each with the depth of the folder that the client removes. */
   readonly #moved = new Map<string, number>();
 
+  /** The same names, by each place that they are at. Filled on demand: a change may concern a thousand links. */
+  readonly #movedByPlace = new Map<string, string[]>();
+  #putsByContent: ReadonlyMap<string | undefined, readonly string[]> | undefined;
+
   constructor(lines: readonly ListedFile[]) {
     for (const line of lines.some(({ moved }) => moved) ? lines : []) {
       const name = placeOf(line.name.normalize());
@@ -34,7 +38,12 @@ export class Moves {
 
   /** The names at a place that are moved away. */
   namesAt(place: string): readonly string[] {
-    return this.#moved.keys().filter((name) => isWithin(name, place)).toArray();
+    if (this.#movedByPlace.size === 0) {
+      for (const name of this.#moved.keys()) {
+        for (const at of new Set(["", ...foldersAbove(name), name])) this.#movedByPlace.getOrInsert(at, []).push(name);
+      }
+    }
+    return this.#movedByPlace.get(place) ?? [];
   }
 
   /**
@@ -46,7 +55,8 @@ export class Moves {
     const isRemoved = (depth = 0) => depth > 0 && depth <= depthOf(place);
     if (names.length === 0 || !names.every((name) => isRemoved(this.#moved.get(name)))) return undefined;
     const sample = names.reduce((a, b) => b.length > a.length ? b : a);
-    const copies = this.#puts.keys().filter((name) => this.#puts.get(name) === contents.get(sample)).toArray();
+    this.#putsByContent ??= Map.groupBy(this.#puts.keys(), (name) => this.#puts.get(name));
+    const copies = this.#putsByContent.get(contents.get(sample)) ?? [];
     const isTarget = (to: string) =>
       !isWithin(to, place) && !isWithin(place, to) &&
       names.every((name) => this.#puts.get(to + name.slice(place.length)) === contents.get(name));

@@ -2,6 +2,7 @@
  * `ring key`: makes, lists and removes keys, which give access to some folders
  * (`lib/protocol/internal_files/access_key.ts`).
  */
+import pMap from "p-map";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
@@ -220,17 +221,18 @@ async function reportIfMistyped(
   else if (Deno.stdout.isTerminal()) context.remark(text);
 }
 
+/** How many keys are read at the same time. */
+const keysAtOnce = 32;
+
 async function listKeys(client: RingClient, context: CommandContext): Promise<JsonFields> {
   const stored = await Array.fromAsync(client.list(internalNames.keys));
   const records = stored.filter(({ name }) => !name.startsWith(internalNames.mounts));
-  const keys = [];
-  for (const record of records) {
-    const name = record.name.slice(internalNames.keys.length);
-    const made = new Date(modifiedAt(record, Date.now()));
-    const rights = await describeRights(client, record);
-    context.print([dateText(made), name, ...rights].join("  "));
-    keys.push({ name, made, rights });
-  }
+  const keys = await pMap(records, async (record) => ({
+    name: record.name.slice(internalNames.keys.length),
+    made: new Date(modifiedAt(record, Date.now())),
+    rights: await describeRights(client, record),
+  }), { concurrency: keysAtOnce });
+  for (const { name, made, rights } of keys) context.print([dateText(made), name, ...rights].join("  "));
   if (records.length === 0) context.remark("There are no keys; `ring key add` creates one");
   if (keys.some(({ rights }) => rights.includes(lostPlace))) {
     context.remark(

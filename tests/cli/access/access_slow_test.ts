@@ -3,6 +3,7 @@ import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes 
 import { perform } from "../../../lib/cli/runner.ts";
 import { connect } from "../../../lib/library/library.ts";
 import { type AccessRow, accessRowsMax } from "../../../lib/protocol/wire/computer_messages.ts";
+import { ComputerKeeper } from "../../../lib/server/access/computers/computer_keeper.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ask, encodeRequest } from "../../web/exchange.ts";
 import { askPage } from "../trash/household.ts";
@@ -87,6 +88,15 @@ testWithoutSite("access says that a ring without a secret is open", async (owner
 testWithoutSite("access lists more rows than one answer holds", async (owner) => {
   const names = Array.from({ length: 2 * accessRowsMax - 1 }, (_, index) => `key${index}`).sort();
   for (const name of names) await owner.addKey({ name, read: [""], write: [] });
+  let lists = 0;
+  using _ = replaceMethod(ComputerKeeper.prototype, "listAccess", (list) =>
+    function (this: ComputerKeeper, asker) {
+      lists++;
+      return list.call(this, asker);
+    });
+  assertEquals((await rowsOf(owner)).slice(1).map(({ name }) => name), names);
+  assertEquals(lists, 1, "all pages come from one list");
+  await owner.run(`key remove ${names.pop()}`);
   assertEquals((await rowsOf(owner)).slice(1).map(({ name }) => name), names);
 });
 
