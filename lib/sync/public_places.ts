@@ -31,7 +31,7 @@ export async function findPublic(client: RingClient, names: readonly string[]): 
 export async function findPrivateAbove(client: RingClient, name: string): Promise<string | undefined> {
   for (const above of foldersOf(name)) {
     const name = internalNames.markers + above;
-    const { value: marker } = await client.list(name, { tombstones: true }).next();
+    const { value: marker } = await client.list(name, { tombstones: true, limit: 1 }).next();
     if (marker?.name.normalize() === name.normalize() && isClosing(marker)) return `${above}/`;
   }
   return undefined;

@@ -8,10 +8,11 @@ import { RingError } from "../../client/ring_error.ts";
 import { markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
+import { foldersAbove } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { areInBucket } from "../places.ts";
-import { findPrivateAbove } from "../public_places.ts";
+import { findPrivateAbove, listPrivateFolders } from "../public_places.ts";
 import { findRecord } from "../ring_files.ts";
 import { deletionOf, type Step } from "./step.ts";
 
@@ -64,11 +65,13 @@ export async function planMarked(
 ): Promise<{ readonly steps: readonly Step[]; readonly left: readonly MarkedFolder[] }> {
   const [steps, left]: [Step[], MarkedFolder[]] = [[], []];
   const more = removalFacts(route.from);
+  const newNameOf = await readNewNames(client, route);
+  const taken = new Set(await Array.fromAsync(client.list(markerNameOf(route.to.normalize())), ({ name }) => name));
   for (const folder of folders) {
-    const name = await findNewName(client, folder, route);
+    const name = newNameOf(folder);
     // A key's own folder is listed with such a marker if it has none.
     if (name === undefined || factOf(folder.marker, "claimed") === false) left.push(folder);
-    else if (await hasMarker(client, name)) steps.push({ ...deletionOf(folder.marker), more });
+    else if (taken.has(markerNameOf(name.normalize()))) steps.push({ ...deletionOf(folder.marker), more });
     else steps.push({ type: "move", name: markerNameOf(name), from: folder.marker, more });
   }
   return { steps, left };
@@ -76,18 +79,25 @@ export async function planMarked(
 
 /** Moves marked folders one by one, after their files. They stay if their names would become public. */
 export async function moveMarked(client: RingClient, folders: readonly MarkedFolder[], route: Route): Promise<void> {
+  const newNameOf = await readNewNames(client, route);
   for (const folder of folders) {
-    const name = await findNewName(client, folder, route);
+    const name = newNameOf(folder);
     if (name !== undefined && await claimFolder(client, name)) await deleteMarked(client, [folder]);
   }
 }
 
-/** The name of a folder after a move; `undefined` if it is private, and would become public. */
-async function findNewName(client: RingClient, folder: MarkedFolder, { from, to }: Route): Promise<string | undefined> {
-  const name = to + folder.name.slice(from.normalize().length);
-  const isShown = await findPrivateAbove(client, folder.name) !== undefined &&
-    await findPrivateAbove(client, name) === undefined;
-  return isShown ? undefined : name;
+/** Returns a function for the name of a folder after a move: `undefined` if it is private, and would become public. */
+async function readNewNames(client: RingClient, { from, to }: Route) {
+  const closed = new Set<string | undefined>();
+  for (const top of [from, to]) {
+    closed.add((await findPrivateAbove(client, top))?.normalize());
+    for (const folder of await listPrivateFolders(client, top)) closed.add(folder);
+  }
+  const isPrivate = (name: string) => foldersAbove(name.normalize()).some((folder) => closed.has(folder));
+  return (folder: MarkedFolder): string | undefined => {
+    const name = to + folder.name.slice(from.normalize().length);
+    return isPrivate(folder.name) && !isPrivate(name) ? undefined : name;
+  };
 }
 
 /** Marks a folder, so that deploys delete only their own files in it. Returns `false` if the ring refuses that. */
