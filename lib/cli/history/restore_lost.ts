@@ -6,6 +6,7 @@
  * the backup under another name.
  */
 import { join } from "node:path";
+import { pMapIterable } from "p-map";
 import type { RingClient } from "../../client/client.ts";
 import { quotePath, quoteText } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -19,6 +20,9 @@ import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
 import { failureJson } from "../failure.ts";
 import type { BackupSource } from "./restore.ts";
+
+/** How many files are uploaded at the same time. They share the syncs of the server's disk. */
+const filesAtOnce = 32;
 
 /** Brings back the lost content of a file, of the files in a folder, or of all files (`/`). */
 export async function restoreLost(
@@ -35,21 +39,21 @@ export async function restoreLost(
   }
   const restored: string[] = [];
   const missing: string[] = [];
-  for (const [sha256, records] of Map.groupBy(lost, ({ sha256 }) => sha256)) {
-    const file = await findWhole(context, { folder, files: byHash.get(sha256) ?? [] });
-    if (file !== undefined && !dryRun) {
-      await context.ask((client) => stage(client, { folder, file }));
-    }
-    for (const { name, size } of records) {
-      if (file === undefined) {
-        missing.push(name);
-        context.warn(`Cannot restore ${quoteText(name)}: ${folder} does not have its content`);
-      } else {
-        restored.push(name);
-        context.print(`${dryRun ? "would restore" : "restored"} ${name} ${sizeText(size)}`);
+  await context.ask(async (client) => {
+    const restore = async ([sha256, records]: [string, readonly FileRecord[]]) => {
+      const file = await findWhole(context, { folder, files: byHash.get(sha256) ?? [] });
+      if (file !== undefined && !dryRun) await stage(client, { folder, file });
+      return records.map(({ name, size }) => ({ name, size, isFound: file !== undefined }));
+    };
+    const contents = Map.groupBy(lost, ({ sha256 }) => sha256);
+    for await (const files of pMapIterable(contents, restore, { concurrency: filesAtOnce })) {
+      for (const { name, size, isFound } of files) {
+        (isFound ? restored : missing).push(name);
+        if (isFound) context.print(`${dryRun ? "would restore" : "restored"} ${name} ${sizeText(size)}`);
+        else context.warn(`Cannot restore ${quoteText(name)}: ${folder} does not have its content`);
       }
     }
-  }
+  });
   context.print(
     `${folder}: ${numberText(restored.length)} ${dryRun ? "to restore" : "restored"}, ` +
       `${numberText(missing.length)} not in this backup`,
