@@ -366,7 +366,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "an edit on a phone opens a file that only its owner could read",
     rule: "equal",
     file: "lib/files/access/owner_marks.ts",
-    find: "recordOfName(backend, backend.look(line.name))",
+    find: "recordOfName(backend, inheritedFrom(line, backend.look(line.name)))",
     replace: "undefined",
   },
   {
