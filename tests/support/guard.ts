@@ -5,6 +5,7 @@
  * - its place in the test file. Deno would name the function that calls `Deno.test`, such as `testWithNet`.
  * - the errors that nothing catches while it runs. Deno would cancel all other tests of the process.
  * - the internal errors of its servers (`internal_errors.ts`).
+ * - the end of a log that it has switched on. Later tests would print their expected warnings.
  * - a time limit, which also ends an endless loop.
  * - for a quick test that does not say what it `needs`: no permission, as in `deno test` without flags.
  *
@@ -13,6 +14,8 @@
 import { tmpdir } from "node:os";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { getConfig, resetSync } from "@logtape/logtape";
+import { configureLog } from "../../lib/runtime/log.ts";
 import { useOwnPorts } from "./free_port.ts";
 import { enlargeDisk } from "./large_disk.ts";
 import { isGranted } from "./permission.ts";
@@ -80,6 +83,10 @@ function defineGuarded(...args: readonly Argument[]): void {
       uncaught.push(error);
     }
     if (uncaught.length > 0) await endLeftovers();
+    if (getConfig() !== null) {
+      configureLog({ verbose: false, format: "text" });
+      resetSync();
+    }
     const errors = uncaught.splice(0);
     if (errors.length > 1) throw new AggregateError(errors, "The test has thrown several errors");
     if (errors.length === 1) throw errors[0];
