@@ -4,6 +4,7 @@
 import { internalNames } from "../protocol/internal_files/names.ts";
 import { pageRecordsMax } from "../ring/file_record.ts";
 import type { Stamp } from "../ring/stamp.ts";
+import { closing } from "../runtime/closing.ts";
 import type { BodyReader } from "../storage/store.ts";
 import type { ClientFile } from "./client_file.ts";
 import { notWritten, writeIfUnchanged } from "./conditional_write.ts";
@@ -110,10 +111,7 @@ export function isDismissedAt(backend: Pick<Files, "look">, id: string): boolean
 
 /** Reads a small body as text, and closes it. */
 async function textOf(body: BodyReader): Promise<string> {
-  try {
-    if (body.bytes !== undefined) return new TextDecoder().decode(body.bytes);
-    return await new Response(ReadableStream.from(body.chunks())).text();
-  } finally {
-    body.close();
-  }
+  using _ = closing(body);
+  if (body.bytes !== undefined) return new TextDecoder().decode(body.bytes);
+  return await new Response(ReadableStream.from(body.chunks())).text();
 }

@@ -28,3 +28,10 @@ export const systemClock: Clock = {
     clearTimeout(timer);
   },
 };
+
+/** The result of some work; `undefined` if it takes longer than `ms` milliseconds. The work then goes on. */
+export function within<Result>(ms: number, work: Promise<Result>): Promise<Result | undefined> {
+  const { promise: late, resolve } = Promise.withResolvers<undefined>();
+  const timer = setTimeout(() => resolve(undefined), ms);
+  return Promise.race([work, late]).finally(() => clearTimeout(timer));
+}

@@ -4,12 +4,10 @@ import type { DueView } from "../ring/repair/due_records.ts";
 import type { KnownRecords } from "../ring/repair/known_records.ts";
 import type { PrivateDueView } from "../ring/repair/private_due.ts";
 import type { ComparedStore } from "./compared_pages.ts";
-import { SortedNames } from "./sorted_list.ts";
+import { readPages } from "./pending_records.ts";
+import { type NameRange, SortedNames } from "./sorted_list.ts";
 import type { ScanOptions } from "./store.ts";
 import { compareName } from "./store_rules.ts";
-
-/** The most records that are read at a time. */
-const pageRecordsMax = 1000;
 
 /** The due records of a node. */
 export interface DueViews {
@@ -20,8 +18,6 @@ export interface DueViews {
 
 /** Returns the record of a name that counts; `own` is that of the disk. */
 type Choice = (name: string, own: FileRecord | undefined) => FileRecord | undefined;
-
-type NameRange = Pick<ScanOptions, "prefix" | "after">;
 
 /** The records of one store, and the due ones. */
 export class DueOverlay {
@@ -75,7 +71,7 @@ export class DueOverlay {
   *#merge(options: ScanOptions): Generator<[string, FileRecord | undefined]> {
     const names = this.namesIn(options);
     let due = names.next();
-    for (const own of this.#stored(options)) {
+    for (const own of readPages({ ...options, tombstones: true }, (page) => this.#store.scan(page))) {
       for (; !due.done && compareName(due.value, own.name) <= 0; due = names.next()) {
         if (due.value !== own.name) yield [due.value, undefined];
       }
@@ -84,20 +80,11 @@ export class DueOverlay {
     for (; !due.done; due = names.next()) yield [due.value, undefined];
   }
 
-  *#stored(options: ScanOptions): Generator<FileRecord> {
-    for (let { after = "", limit } = options;; limit = Math.max(limit, Math.min(4 * limit, pageRecordsMax))) {
-      const page = this.#store.scan({ ...options, after, limit, tombstones: true });
-      yield* page;
-      if (page.length < limit) return;
-      after = page.at(-1)?.name ?? after;
-    }
-  }
-
   /** The due names with a prefix and after a name, in their order. */
   *namesIn(range: NameRange): Generator<string, void> {
     const { version } = this.#node.due;
     if (this.#sorted.version !== version) this.#sorted = { version, names: new SortedNames(this.#node.due.names) };
-    const site = namesIn(this.#sorted.names, range);
+    const site = this.#sorted.names.within(range);
     let next = site.next();
     for (const name of this.privateNamesIn(range)) {
       for (; !next.done && compareName(next.value, name) <= 0; next = site.next()) {
@@ -110,13 +97,6 @@ export class DueOverlay {
 
   /** The same for the private due names alone. */
   privateNamesIn(range: NameRange): Generator<string, void> {
-    return namesIn(this.#private, range);
-  }
-}
-
-function* namesIn(names: SortedNames, { prefix = "", after = "" }: NameRange): Generator<string, void> {
-  for (const name of names.from(compareName(after, prefix) > 0 ? after : prefix)) {
-    if (!name.startsWith(prefix)) return;
-    if (name !== after) yield name;
+    return this.#private.within(range);
   }
 }

@@ -66,25 +66,19 @@ export class PendingRecords {
     const { limit, tombstones } = options;
     const found: FileRecord[] = [];
     const placed = readPages({ ...options, tombstones: true }, read);
-    for (const record of mergeNewest(placed, this.#after(options))) {
+    const pending = this.#names.within(options).map((name) => this.#records.get(name)).filter((one) =>
+      one !== undefined
+    );
+    for (const record of mergeNewest(placed, pending)) {
       if (record.deleted && !tombstones) continue;
       if (found.push(record) === limit) break;
     }
     return found;
   }
-
-  /** The records with a prefix and after a name, in the order of their names. */
-  *#after({ prefix = "", after = "" }: ScanOptions): Generator<FileRecord> {
-    for (const name of this.#names.from(compareName(after, prefix) > 0 ? after : prefix)) {
-      if (!name.startsWith(prefix)) return;
-      const record = name === after ? undefined : this.#records.get(name);
-      if (record !== undefined) yield record;
-    }
-  }
 }
 
 /** Reads all pages of a list. */
-function* readPages(options: ScanOptions, read: (options: ScanOptions) => FileRecord[]): Generator<FileRecord> {
+export function* readPages(options: ScanOptions, read: (options: ScanOptions) => FileRecord[]): Generator<FileRecord> {
   for (let { after = "", limit } = options;;) {
     const page = read({ ...options, after, limit });
     yield* page;

@@ -1,4 +1,5 @@
-/** Sorted lists, for the stores in memory. */
+/** Sorted lists, for the records that are in memory. */
+import type { ScanOptions } from "./store.ts";
 import { compareName } from "./store_rules.ts";
 
 /** The most items in a part of a list: to add an item moves only those of its part. */
@@ -84,7 +85,7 @@ export class SortedList<Key, Item extends Key = Key> {
  * The first index below `length` for which `isAfter` is true; then it is for all that follow. `length` if there is
  * none.
  */
-function firstIndex(length: number, isAfter: (index: number) => boolean): number {
+export function firstIndex(length: number, isAfter: (index: number) => boolean): number {
   let [low, high] = [0, length];
   while (low < high) {
     const middle = (low + high) >>> 1;
@@ -94,10 +95,20 @@ function firstIndex(length: number, isAfter: (index: number) => boolean): number
   return low;
 }
 
+export type NameRange = Pick<ScanOptions, "prefix" | "after">;
+
 /** Names in the order of their bytes. */
 export class SortedNames extends SortedList<string> {
   constructor(names: Iterable<string> = []) {
     // The order of UTF-16 units is almost the same, and much quicker to find.
     super(compareName, [...names].sort());
+  }
+
+  /** The names with a prefix and after a name. */
+  *within({ prefix = "", after = "" }: NameRange): Generator<string, void> {
+    for (const name of this.from(compareName(after, prefix) > 0 ? after : prefix)) {
+      if (!name.startsWith(prefix)) return;
+      if (name !== after) yield name;
+    }
   }
 }

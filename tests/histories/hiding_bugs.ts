@@ -22,14 +22,14 @@ export const hidingBugs: readonly PlantedBug[] = [
   {
     name: "a server stops hiding if one member reaches it",
     rule,
-    file: "lib/server/peers/nat/later_probe.ts",
+    file: "lib/server/peers/nat/probe.ts",
     find: 'results.includes("unreached")',
     replace: 'results.every((result) => result === "unreached")',
   },
   {
     name: "a server stops hiding although a member is off",
     rule,
-    file: "lib/server/peers/nat/later_probe.ts",
+    file: "lib/server/peers/nat/probe.ts",
     find: ' && !results.includes("unknown")',
     replace: "",
   },

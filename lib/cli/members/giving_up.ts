@@ -5,7 +5,7 @@ import { repositoryOf, repositoryOfPack } from "../../protocol/records/program_f
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { isLive, type MemberId } from "../../ring/membership/member.ts";
 import { countText } from "../../runtime/counts.ts";
-import { isIdMeant, isMeant } from "../../server/peers/gone_member.ts";
+import { isIdMeant, isMeant } from "../../server/peers/leaving_members.ts";
 import { findForgotten, idForGivingUp } from "../../status/given_up.ts";
 import { findMissingAt, type MissingFiles } from "../../status/missing_files.ts";
 import { assertConsent } from "../../sync/consent.ts";

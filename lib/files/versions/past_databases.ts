@@ -6,6 +6,7 @@ import { logsOf, startsLikeDatabase } from "../../protocol/records/sqlite_files.
 import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
+import { closing } from "../../runtime/closing.ts";
 import { BodyDamagedError } from "../../storage/store.ts";
 import type { Past } from "../past.ts";
 import { stepUnder } from "./moved_steps.ts";
@@ -55,13 +56,12 @@ export async function isDatabase(past: DatabasePast, { sha256, size }: FileRecor
   const body = size === 0 ? undefined : past.openBody(sha256);
   // Without the content, the logs beside the file are the only evidence.
   if (body === undefined) return size > 0;
+  using _ = closing(body);
   try {
     for await (const chunk of body.chunks()) return startsLikeDatabase(chunk);
     return false;
   } catch (error) {
     if (error instanceof BodyDamagedError) return true;
     throw error;
-  } finally {
-    body.close();
   }
 }

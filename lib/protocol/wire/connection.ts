@@ -286,6 +286,10 @@ export class FrameConnection {
     this.#stream.close();
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   async #nextOfBody(): Promise<Uint8Array | undefined> {
     if (this.#bodySize === undefined) return undefined;
     const event = await this.#nextEvent();

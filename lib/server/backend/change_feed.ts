@@ -12,6 +12,7 @@ import { isInternalFile } from "../../protocol/records/name.ts";
 import type { ClientRequest, StatusAnswer, WatchAnswer } from "../../protocol/requests.ts";
 import { watchMsMax } from "../../protocol/wire/list_messages.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
+import { within } from "../../runtime/clock.ts";
 import type { Activity, RingEvent } from "../../status/traffic/activity.ts";
 import { randomId } from "../../storage/store.ts";
 
@@ -132,15 +133,8 @@ export class ChangeFeed {
 
   async #waitForChange(): Promise<void> {
     if (this.#isClosed) return;
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const timeout = new Promise<boolean>((resolve) => {
-      timer = setTimeout(() => resolve(false), watchMsMax);
-    });
-    const hasChanged = await Promise.race([this.#changed.promise.then(() => true), timeout]);
-    clearTimeout(timer);
-    if (hasChanged && !this.#isClosed) {
-      await delay(collectMs);
-    }
+    const hasChanged = await within(watchMsMax, this.#changed.promise.then(() => true));
+    if (hasChanged && !this.#isClosed) await delay(collectMs);
   }
 
   #handleEvent(event: RingEvent): void {

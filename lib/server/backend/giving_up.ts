@@ -9,27 +9,19 @@ import type { ChangeFeed } from "./change_feed.ts";
 type GivingUpOptions = { backend: Pick<Files, "look">; driver: Driver; feed: Pick<ChangeFeed, "checkDue"> };
 
 /** The job that watches for that decision. */
-export class GivingUp implements Job {
-  readonly purpose = "give up the files of a server that is gone";
-  readonly #options: GivingUpOptions;
-
-  constructor(options: GivingUpOptions) {
-    this.#options = options;
-  }
-
-  isDue(): boolean {
-    const { known, freshness, members } = this.#options.driver;
-    const onlyAt = known.goneHolders;
-    if (onlyAt.length === 0) return false;
-    const isDismissed = (id: string) => isDismissedAt(this.#options.backend, id);
-    return areAllGivenUp({ ...freshness.completeness, onlyAt }, { members: members.all, isDismissed });
-  }
-
-  async run(): Promise<void> {
-    await this.#options.driver.foundBodies.store();
-    if (!this.isDue()) return;
-    this.#options.driver.handle({ type: "giveUpDue" });
+export function givingUp({ backend, driver, feed }: GivingUpOptions): Job {
+  const isDue = () => {
+    const { known: { goneHolders: onlyAt }, freshness, members } = driver;
+    const isDismissed = (id: string) => isDismissedAt(backend, id);
+    return onlyAt.length > 0 &&
+      areAllGivenUp({ ...freshness.completeness, onlyAt }, { members: members.all, isDismissed });
+  };
+  const run = async () => {
+    await driver.foundBodies.store();
+    if (!isDue()) return;
+    driver.handle({ type: "giveUpDue" });
     // Mirrors then send their copies of these files.
-    this.#options.feed.checkDue();
-  }
+    feed.checkDue();
+  };
+  return { purpose: "give up the files of a server that is gone", isDue, run };
 }

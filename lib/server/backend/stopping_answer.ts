@@ -11,6 +11,14 @@ export const stoppingRefusal = { status: 503, error: stoppingError } as const;
 /** The requests that are refused from the beginning of a stop, as their commands need the server for longer. */
 const lasting: readonly Incoming["type"][] = ["WATCH", "VERIFY", "ROTATE"];
 
+/** The requests that get an ERROR. GET, PUT and DELETE get the refusal in an answer of their own type. */
+const refused: readonly Incoming["type"][] = [
+  ...lasting,
+  ...["LIST", "BODIES", "FORGET", "COMPUTER", "GC"] as const,
+  ...["LOG", "VERSIONS", "PLAN", "RESTORE", "PURGE", "DELETED", "EMPTY", "ENDED"] as const,
+  ...["KEEP", "OFFER", "PACK", "CHANGE", "JUDGE", "PUBLISH", "ROLLBACK"] as const,
+];
+
 /** How long a handshake is delayed, and how often its connection is checked meanwhile, in milliseconds. */
 const [delayMs, lookMs] = [2000, 20];
 
@@ -29,36 +37,8 @@ export function stoppingAnswer(
   { isStopping, accepts }: Files["server"],
 ): ClientAnswer | undefined {
   if (!isStopping || (accepts === "all" && !lasting.includes(message.type))) return undefined;
-  switch (message.type) {
-    case "GET":
-    case "PUT":
-    case "DELETE":
-      return { type: message.type, item: message.item, ...stoppingRefusal };
-    case "LIST":
-    case "BODIES":
-    case "WATCH":
-    case "FORGET":
-    case "ROTATE":
-    case "COMPUTER":
-    case "GC":
-    case "VERIFY":
-    case "LOG":
-    case "VERSIONS":
-    case "PLAN":
-    case "RESTORE":
-    case "PURGE":
-    case "DELETED":
-    case "EMPTY":
-    case "ENDED":
-    case "KEEP":
-    case "OFFER":
-    case "PACK":
-    case "CHANGE":
-    case "JUDGE":
-    case "PUBLISH":
-    case "ROLLBACK":
-      return { type: "ERROR", ...stoppingRefusal };
-    default:
-      return undefined;
+  if (message.type === "GET" || message.type === "PUT" || message.type === "DELETE") {
+    return { type: message.type, item: message.item, ...stoppingRefusal };
   }
+  return refused.includes(message.type) ? { type: "ERROR", ...stoppingRefusal } : undefined;
 }

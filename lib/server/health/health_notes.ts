@@ -129,6 +129,14 @@ export class HealthNotes implements Job {
     this.#isChanged = true;
   }
 
+  /** Keeps a date for exactly these keys. A new one gets the present time. */
+  keepDates(dates: Map<string, number>, keys: readonly string[]): void {
+    for (const key of new Set(keys).symmetricDifference(dates)) {
+      if (!dates.delete(key)) dates.set(key, Date.now());
+      this.noteChange();
+    }
+  }
+
   /** Notes that records were lost with a part of the database, and saves that at once: no later start would find it. */
   noteRebuilt(): void {
     this.rebuiltAt = Date.now();

@@ -14,7 +14,6 @@
  */
 import metadata from "../../../deno.json" with { type: "json" };
 import type { StatusAnswer } from "../../protocol/requests.ts";
-import type { FrameConnection } from "../../protocol/wire/connection.ts";
 import { encodeFrame, isJsonObject, parseFields } from "../../protocol/wire/frame.ts";
 import { isTooOld, lastRelease, upgradeRefusal, upgradeRequest } from "../../protocol/wire/last_release.ts";
 import { isHidden, localAddressOf } from "../../ring/address.ts";
@@ -235,9 +234,8 @@ export class Gate implements Job {
     { uptime, signal }: { uptime: number; signal: AbortSignal },
   ): Promise<number> {
     const error = upgradeRequest(status, metadata.version);
-    let connection: FrameConnection | undefined;
     try {
-      connection = await this.#options.dialler.dial(address, { stallMs: statusMsMax, signal });
+      using connection = await this.#options.dialler.dial(address, { stallMs: statusMsMax, signal });
       connection.expectAnswer();
       await connection.send(
         encodeFrame({ type: "REFUSE", from: id, to: id, intended: id, status: 409, uptime, error }),
@@ -247,8 +245,6 @@ export class Gate implements Job {
       // It has stopped, perhaps because of another server.
       log.debug(() => `${address} has sent no uptime: ${String(failure)}`);
       return 0;
-    } finally {
-      connection?.close();
     }
   }
 

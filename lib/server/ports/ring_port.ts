@@ -232,12 +232,9 @@ export function listen(
   for (let candidate = portDefault; candidate < portDefault + portsTriedMax; candidate++) {
     if (portsInUse.includes(candidate)) continue;
     try {
-      refuseHostWithoutPrompt(ip, candidate);
-      return Deno.listen({ hostname: ip, port: candidate });
+      return listenAt({ ip, port: candidate });
     } catch (error) {
-      if (!(error instanceof Deno.errors.AddrInUse)) {
-        throw listenError({ ip, port: candidate }, error);
-      }
+      if (!(error instanceof ServerError && error.cause instanceof Deno.errors.AddrInUse)) throw error;
     }
   }
   const last = portDefault + portsTriedMax - 1;
@@ -251,16 +248,12 @@ function listenAt({ ip, port }: { ip: string; port: number }): Deno.TcpListener 
   try {
     refuseHostWithoutPrompt(ip, port);
     return Deno.listen({ hostname: ip, port });
-  } catch (error) {
-    throw listenError({ ip, port }, error);
+  } catch (cause) {
+    // The command line explains which permission the build lacks.
+    if (cause instanceof Deno.errors.NotCapable || !(cause instanceof Error)) throw cause;
+    const address = formatAddress({ host: ip, port });
+    throw new ServerError("address", `Cannot listen on ${address}: ${listenReason(cause)}`, { cause });
   }
-}
-
-function listenError({ ip, port }: { ip: string; port: number }, cause: unknown): unknown {
-  // The command line explains which permission the build lacks.
-  if (cause instanceof Deno.errors.NotCapable || !(cause instanceof Error)) return cause;
-  const address = formatAddress({ host: ip, port });
-  return new ServerError("address", `Cannot listen on ${address}: ${listenReason(cause)}`, { cause });
 }
 
 function listenReason(error: Error): string {

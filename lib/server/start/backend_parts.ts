@@ -16,7 +16,7 @@ import { Revocations } from "../access/revocations.ts";
 import { ServerBackend } from "../backend/backend.ts";
 import { ChangeFeed } from "../backend/change_feed.ts";
 import { SiteChanges } from "../backend/changes/site_changes.ts";
-import { GivingUp } from "../backend/giving_up.ts";
+import { givingUp } from "../backend/giving_up.ts";
 import { Folders } from "../backend/folders.ts";
 import { HistoryAnswers } from "../backend/history_answers.ts";
 import { KeptConnections } from "../backend/kept_connections.ts";
@@ -74,24 +74,13 @@ export interface BackendParts extends SessionParts {
 /** Builds the parts, each after those that it calls. */
 export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   const { address, store, secrets, notes, options, web: { urls } = {} } = opened;
-  const { driver, jobs, dialler, fetcher, transfers, routes, names, missedVersions, lost, activity, changes } = lower;
-  const { health, credentials, page, isForVisitors, onFatal } = lower;
+  const { driver, jobs, dialler, fetcher, transfers, names, missedVersions, lost, activity, changes } = lower;
+  const { isForVisitors, onFatal } = lower;
   const { domains: ownDomains = [], isPrivate = false, site, siteUrl } = options.web ?? {};
   const connections = new KeptConnections(dialler);
   const largerServer = new LargerServer({ store, driver, dialler, notes, activity, jobs });
   const folders = new Folders({ driver, transfers, activity, secrets, connections });
-  const backend = new ServerBackend({
-    address,
-    driver,
-    folders,
-    dialler,
-    fetcher,
-    connections,
-    missedVersions,
-    largerServer,
-    changes,
-    health,
-  });
+  const backend = new ServerBackend({ ...lower, address, folders, connections, largerServer });
 
   // The parts that the backend calls. Their constructors must not use it yet.
   const past = new History(
@@ -130,29 +119,10 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   const [folder, notifies] = [options.dataDirectory?.(opened.listener.addr.port), options.notify !== undefined];
   const computerKeeper = secrets &&
     new ComputerKeeper(backend, { folder, notifies, secrets, dialler, jobs, driver, names, store, mirrors });
-  const facts = {
-    address,
-    sites: urls?.sites,
-    credentials,
-    driver,
-    store,
-    names,
-    routes,
-    missedVersions,
-    largerServer,
-  };
-  const statusAnswers = new StatusAnswers(backend, { ...facts, hasSecret, folders, privacyKeeper, siteChanges });
-  const addresses = { web: urls?.ring ?? "", files: urls?.files ?? "", page };
-  const server = new OwnState(backend, {
-    ...addresses,
-    hasSecret,
-    names,
-    isForVisitors,
-    driver,
-    activity,
-    domains,
-    links,
-  });
+  const facts = { address, sites: urls?.sites, hasSecret, folders, largerServer, privacyKeeper, siteChanges };
+  const statusAnswers = new StatusAnswers(backend, { ...lower, ...facts, store });
+  const addresses = { web: urls?.ring ?? "", files: urls?.files ?? "" };
+  const server = new OwnState(backend, { ...lower, ...addresses, hasSecret, domains, links });
   const { defaultSite } = privacyKeeper;
   backend.connect({ ...rules, server, past, privacy, defaultSite, siteChanges, computerKeeper, statusAnswers });
 
@@ -166,7 +136,6 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   const history = { address, driver, store, missedVersions, lost, folders, permissions, siteChanges };
   const computerJobs = computerKeeper ? [computerKeeper, computerKeeper.disclosures, computerKeeper.secretUses] : [];
   const onlyCopies = new OnlyCopies({ backend, members: driver.members, dialler, activity });
-  const givingUp = new GivingUp({ backend, driver, feed });
   return {
     backend,
     siteChanges,
@@ -180,7 +149,7 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
     findLoss: async () => await onlyCopies.findLoss() ?? await missedVersions.findLoss(),
     mountWatch: folders.watch,
     backendJobs: [
-      givingUp,
+      givingUp({ backend, driver, feed }),
       largerServer,
       privacyKeeper,
       domains,

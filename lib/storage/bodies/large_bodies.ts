@@ -129,9 +129,7 @@ export class LargeBodies {
   /** Removes a body. Returns whether it was there. */
   remove(sha256: string): boolean {
     if (!isSha256(sha256) || this.#syncing.includes(sha256)) return false;
-    return this.#changing(sha256, () => {
-      return ifFound(() => (Deno.removeSync(this.#pathOf(sha256)), true)) ?? false;
-    });
+    return this.#changing(sha256, () => ifFound(() => (Deno.removeSync(this.#pathOf(sha256)), true)) ?? false);
   }
 
   /** Whether another program has changed, added or removed a body since the last call. */

@@ -307,19 +307,10 @@ function readVarint(bytes: Uint8Array, at: number): [value: number, next: number
 function readAt(file: Deno.FsFile, offset: number, length: number): Uint8Array<ArrayBuffer> {
   const bytes = new Uint8Array(length);
   file.seekSync(offset, Deno.SeekMode.Start);
-  for (let filled = 0; filled < length;) {
-    const count = readSome(file, bytes.subarray(filled));
-    if (count === 0) break;
-    filled += count;
-  }
-  return bytes;
-}
-
-function readSome(file: Deno.FsFile, bytes: Uint8Array): number {
   try {
-    return file.readSync(bytes) ?? 0;
+    for (let filled = 0; filled < length;) filled += file.readSync(bytes.subarray(filled)) || length;
   } catch (error) {
     if (!isUnreadable(error)) throw error;
-    return 0;
   }
+  return bytes;
 }

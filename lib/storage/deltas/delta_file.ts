@@ -74,7 +74,7 @@ export function readTable(path: string): Table {
     if (!hash("sha256", text, "buffer").equals(end.subarray(lengthBytes))) throw damaged();
     return JSON.parse(text.toString());
   } catch (error) {
-    throw asDamage(error);
+    throw error instanceof Deno.errors.NotFound || isUnreadable(error) ? damaged(error) : error;
   }
 }
 
@@ -91,8 +91,4 @@ export function segmentsOf({ size, copies }: Table): readonly Segment[] {
 
 function damaged(cause?: unknown): BodyDamagedError {
   return new BodyDamagedError("Cannot read an older version: its delta file is damaged. Run `ring verify`", { cause });
-}
-
-function asDamage(error: unknown): unknown {
-  return error instanceof Deno.errors.NotFound || isUnreadable(error) ? damaged(error) : error;
 }

@@ -1,5 +1,6 @@
 /** Reads a body that is stored as a delta, by joining its gaps with the ranges of its bases. */
 import { BodyUnavailableError, type UncheckedBody } from "../bodies/checked_reader.ts";
+import { firstIndex } from "../sorted_list.ts";
 import { ifFound } from "../system/data_directory.ts";
 import { isTooManyOpenFiles } from "../system/disk_error.ts";
 import { OpenFile } from "../bodies/large_bodies.ts";
@@ -99,14 +100,9 @@ export class JoinedBody implements UncheckedBody {
   #segmentAt(delta: Delta, position: number): Segment {
     const segments = this.#segments.get(delta) ?? segmentsOf(readTable(delta.path));
     this.#segments.set(delta, segments);
-    for (let [low, high] = [0, segments.length]; low < high;) {
-      const middle = (low + high) >> 1;
-      const segment = segments[middle];
-      if (segment === undefined || position < segment.at) high = middle;
-      else if (position >= segment.at + segment.length) low = middle + 1;
-      else return segment;
-    }
-    throw incomplete();
+    const segment = segments[firstIndex(segments.length, (index) => (segments[index]?.at ?? 0) > position) - 1];
+    if (segment === undefined || position >= segment.at + segment.length) throw incomplete();
+    return segment;
   }
 }
 

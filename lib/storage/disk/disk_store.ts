@@ -489,9 +489,7 @@ export class DiskStore implements Store {
         return { damaged: [], totalsRepaired: false };
       }
     }
-    const step = attempt("check the records", () => {
-      return scrubber.scrubRecords({ after, limit, totals: writer.totals });
-    });
+    const step = attempt("check the records", () => scrubber.scrubRecords({ after, limit, totals: writer.totals }));
     if (step.repairedTotals !== undefined) writer.totals = step.repairedTotals;
     const result = await scrubber.scrubBodies(step);
     for (const row of step.records) this.compaction.noteScrubbed(row);

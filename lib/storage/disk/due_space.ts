@@ -13,7 +13,7 @@
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { crc32, deflateRawSync, inflateRawSync } from "node:zlib";
-import { listOf, objectOf, readCount } from "../../protocol/field.ts";
+import { listOf, objectOf, readCount, type Reader } from "../../protocol/field.ts";
 import { readDueEntry, readIds } from "../../protocol/wire/due_entries.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { isLive, type MemberId } from "../../ring/membership/member.ts";
@@ -21,6 +21,7 @@ import type { SavedDue } from "../../ring/repair/due_records.ts";
 import { type DueEntry, mergeDue } from "../../ring/repair/due_set.ts";
 import { isPermission } from "../../ring/repair/urgency.ts";
 import type { SavedRing } from "../../ring/step.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { writeAllSync } from "../../runtime/write_all.ts";
 import type { DueStore } from "../store.ts";
 import { ifFound, syncDirectory } from "../system/data_directory.ts";
@@ -41,8 +42,9 @@ const frameHeadBytes = 12;
 /** The bytes before a body. */
 export const bodyHeadBytes = 4;
 
-const formatVersion = 1;
 const fileMode = 0o600;
+
+const formatVersion = 1;
 
 const readFrame = objectOf({ version: readCount, entries: listOf(readDueEntry, Infinity), omittedAt: readIds });
 
@@ -148,7 +150,7 @@ export class DueSpace implements DueStore {
   }
 
   #writeFrame(due: SavedDue, { generation, offset }: LogEnd): boolean {
-    const data = deflateRawSync(JSON.stringify({ version: formatVersion, ...due }), { level: 1 });
+    const data = compressDue(due);
     const bytes = Buffer.concat([Buffer.alloc(frameHeadBytes), data]);
     bytes.writeUInt32LE(generation, 4);
     bytes.writeUInt32LE(data.length, 8);
@@ -200,7 +202,7 @@ function readLog(bytes: Buffer): { readonly frames: readonly SavedDue[]; readonl
     const [generation, offset] = [bytes.readUInt32LE(at + 4), at + frameHeadBytes + bytes.readUInt32LE(at + 8)];
     const isSound = offset <= bytes.length && crc32(bytes.subarray(at + 4, offset)) === bytes.readUInt32LE(at);
     if (!isSound || generation !== (end?.generation ?? generation)) break;
-    const frame = decodeFrame(bytes.subarray(at + frameHeadBytes, offset));
+    const frame = decodeDue(bytes.subarray(at + frameHeadBytes, offset), readFrame);
     if (frame === undefined) break;
     frames.push(frame);
     end = { generation, offset };
@@ -208,13 +210,18 @@ function readLog(bytes: Buffer): { readonly frames: readonly SavedDue[]; readonl
   return end && { frames, end };
 }
 
-function decodeFrame(data: Uint8Array): SavedDue | undefined {
-  try {
-    const { version, ...due } = readFrame(JSON.parse(inflateRawSync(data).toString()), "the due records");
+/** The data of a frame, here and in the log of the private due records. */
+export function compressDue(due: object): Buffer {
+  return deflateRawSync(JSON.stringify({ version: formatVersion, ...due }), { level: 1 });
+}
+
+/** Decodes the data of a frame; `undefined` if a later release has written it. */
+export function decodeDue<Due extends { version: number }>(
+  data: Uint8Array,
+  read: Reader<Due>,
+): Omit<Due, "version"> | undefined {
+  return ignoring([ProtocolError], () => {
+    const { version, ...due } = read(JSON.parse(inflateRawSync(data).toString()), "the due records");
     return version === formatVersion ? due : undefined;
-  } catch (error) {
-    // A later release has written it.
-    if (error instanceof ProtocolError) return undefined;
-    throw error;
-  }
+  });
 }

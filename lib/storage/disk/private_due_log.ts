@@ -6,16 +6,16 @@
  * Its records still count after a restart, but its mark `named` does not.
  */
 import { Buffer } from "node:buffer";
-import { crc32, deflateRawSync, inflateRawSync } from "node:zlib";
+import { crc32 } from "node:zlib";
 import { listOf, objectOf, readCount } from "../../protocol/field.ts";
 import { readDueEntry, readIds } from "../../protocol/wire/due_entries.ts";
-import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type DueEntry, mergeDue } from "../../ring/repair/due_set.ts";
 import type { SavedPrivateDue } from "../../ring/repair/private_due.ts";
 import { writeAllSync } from "../../runtime/write_all.ts";
 import type { DueLog } from "../store.ts";
 import { ifFound, syncDirectory } from "../system/data_directory.ts";
 import { attempt, ifSpace } from "../system/disk_error.ts";
+import { compressDue, decodeDue } from "./due_space.ts";
 
 /** The bytes before a frame: its checksum and its length. */
 const frameHeadBytes = 8;
@@ -23,7 +23,6 @@ const frameHeadBytes = 8;
 /** The most entries in a frame. A frame is in memory as one text. */
 const frameEntriesMax = 500;
 
-const formatVersion = 1;
 const fileMode = 0o600;
 const purpose = "save the names of missing files";
 
@@ -57,7 +56,7 @@ export class PrivateDueLog implements DueLog {
     for (this.#end = 0; this.#end + frameHeadBytes <= bytes.length;) {
       const [at, end] = [this.#end, this.#end + frameHeadBytes + bytes.readUInt32LE(this.#end + 4)];
       const isSound = end <= bytes.length && crc32(bytes.subarray(at + 4, end)) === bytes.readUInt32LE(at);
-      const frame = isSound ? decodeFrame(bytes.subarray(at + frameHeadBytes, end)) : undefined;
+      const frame = isSound ? decodeDue(bytes.subarray(at + frameHeadBytes, end), readFrame) : undefined;
       if (frame === undefined) break;
       mergeDue(entries, frame.entries);
       [last, this.#end] = [frame, end];
@@ -124,20 +123,9 @@ function writeFrames(path: string, { due, at }: { readonly due: SavedPrivateDue;
 }
 
 function encodeFrame(due: SavedPrivateDue): Buffer {
-  const data = deflateRawSync(JSON.stringify({ version: formatVersion, ...due }), { level: 1 });
+  const data = compressDue(due);
   const bytes = Buffer.concat([Buffer.alloc(frameHeadBytes), data]);
   bytes.writeUInt32LE(data.length, 4);
   bytes.writeUInt32LE(crc32(bytes.subarray(4)), 0);
   return bytes;
-}
-
-function decodeFrame(data: Uint8Array): SavedPrivateDue | undefined {
-  try {
-    const { version, ...due } = readFrame(JSON.parse(inflateRawSync(data).toString()), "the names of missing files");
-    return version === formatVersion ? due : undefined;
-  } catch (error) {
-    // A later release has written it.
-    if (error instanceof ProtocolError) return undefined;
-    throw error;
-  }
 }

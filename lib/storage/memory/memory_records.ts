@@ -96,16 +96,10 @@ export class MemoryRecords {
   }
 
   /** See {@linkcode Store.scan}. */
-  scan({ prefix = "", after = "", limit, tombstones }: ScanOptions): FileRecord[] {
+  scan({ limit, tombstones, ...range }: ScanOptions): FileRecord[] {
     assert(Number.isInteger(limit) && limit > 0, `a scan is limited to ${limit} records`);
-    const found: FileRecord[] = [];
-    for (const name of this.#names.from(compareName(after, prefix) > 0 ? after : prefix)) {
-      if (!name.startsWith(prefix) || found.length === limit) break;
-      const record = this.#records.get(name);
-      if (record === undefined || name === after) continue;
-      if (tombstones || !record.deleted) found.push(record);
-    }
-    return found;
+    const records = this.#names.within(range).map((name) => this.#records.get(name)).filter((one) => one !== undefined);
+    return records.filter(({ deleted }) => tombstones || !deleted).take(limit).toArray();
   }
 
   /** See {@linkcode Store.compare}. */
@@ -194,8 +188,6 @@ export class MemoryRecords {
     }
     if (record !== undefined) {
       for (const list of this.#listsOf(record)) list.add(formatLogCursor(record));
-    }
-    if (record !== undefined) {
       this.#records.set(name, record);
       if (previous !== undefined) return;
       this.#names.add(name);

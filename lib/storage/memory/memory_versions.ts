@@ -290,12 +290,9 @@ export class MemoryVersions {
   }
 
   /** See `KeptVersions.page`. */
-  page({ prefix = "", after = "", limit }: Omit<VersionsOptions, "name">): readonly EndedVersion[] {
+  page({ limit, ...range }: Omit<VersionsOptions, "name">): readonly EndedVersion[] {
     const found: EndedVersion[] = [];
-    for (const name of this.#names.from(compareName(after, prefix) > 0 ? after : prefix)) {
-      if (!name.startsWith(prefix) || found.length >= limit) break;
-      if (name !== after) found.push(...this.of(name));
-    }
+    for (const name of this.#names.within(range)) if (found.push(...this.of(name)) >= limit) break;
     return found;
   }
 

@@ -48,50 +48,36 @@ export interface BatchWriterParts {
 export class BatchWriter {
   /** How many records were written since the last sync began. */
   unsyncedWrites = 0;
-  readonly #self: MemberId;
-  readonly #writer: RecordWriter;
-  readonly #space: DiskSpace;
-  readonly #eviction: Eviction;
-  readonly #cleaner: BodyCleaner;
-  readonly #trimmer: VersionTrimmer;
-  readonly #quota: SharedQuota;
+  readonly #parts: BatchWriterParts;
 
   constructor(parts: BatchWriterParts) {
-    this.#self = parts.self;
-    this.#writer = parts.writer;
-    this.#space = parts.space;
-    this.#eviction = parts.eviction;
-    this.#cleaner = parts.cleaner;
-    this.#trimmer = parts.trimmer;
-    this.#quota = parts.quota;
+    this.#parts = parts;
   }
 
   /** Writes a batch in one transaction. On a full disk, only the writes that bring content may drop versions. */
   write(batch: readonly RecordWrite[]): readonly WriteOutcome[] {
+    const { eviction, quota, space, writer } = this.#parts;
     const write = (isFull: boolean) => ifSpace("write records", () => this.#commit(batch, { isFull }))?.outcomes;
-    if (!this.#quota.admitsBatch(batch)) {
+    if (!quota.admitsBatch(batch)) {
       return (batch.length === 1 ? write(true) : undefined) ?? this.#writeHalves(batch);
     }
-    const quickly = this.#space.isFull ? undefined : write(false);
+    const quickly = space.isFull ? undefined : write(false);
     if (quickly !== undefined) return quickly;
     const { contents = [], rest = [] } = Object.groupBy(
       batch,
-      ({ record }) => this.#writer.bringsContent(record) ? "contents" : "rest",
+      ({ record }) => writer.bringsContent(record) ? "contents" : "rest",
     );
     const bytes = contents.reduce((sum, { body }) => sum + (body?.length ?? 0), 0);
     const upTo = lastGroupFor({ size: bytes, isInParts: contents.every(({ record }) => isPart(record)) });
-    for (
-      const _ of contents.length === 0
-        ? []
-        : this.#eviction.attempts(() => ({ bytes, upTo, ...this.#needOf(contents) }))
-    ) {
+    const attempts = () => eviction.attempts(() => ({ bytes, upTo, ...this.#needOf(contents) }));
+    for (const _ of contents.length === 0 ? [] : attempts()) {
       const outcomes = write(false);
       if (outcomes !== undefined) return outcomes;
     }
     const others = rest.map(({ record }) => record);
-    if (contents.length > 0) this.#space.noteRefusal();
-    const fits = others.length === 0 || this.#eviction.borrow(bytesOfRows(others)) ||
-      others.every((record) => this.#writer.freesSpace(record));
+    if (contents.length > 0) space.noteRefusal();
+    const fits = others.length === 0 || eviction.borrow(bytesOfRows(others)) ||
+      others.every((record) => writer.freesSpace(record));
     return (fits ? write(true) : undefined) ?? this.#writeHalves(batch);
   }
 
@@ -101,7 +87,7 @@ export class BatchWriter {
       const { following = 0, forPreview, replaces = [record.name] } = isStaged(record.name)
         ? needOf(factsOf(record))
         : {};
-      return { following: stampOwner(record.stamp) === this.#self ? 0 : following, forPreview, replaces };
+      return { following: stampOwner(record.stamp) === this.#parts.self ? 0 : following, forPreview, replaces };
     });
     const besides = needs.reduce((least, { following }) => Math.min(least, following), Infinity);
     const replaces = [...new Set(needs.flatMap(({ replaces }) => replaces))];
@@ -119,19 +105,20 @@ export class BatchWriter {
    * as a missing file.
    */
   #refuse(record: FileRecord): WriteOutcome {
-    return this.#writer.isStored(record) ? { outcome: "superseded", previous: record } : { outcome: "full" };
+    return this.#parts.writer.isStored(record) ? { outcome: "superseded", previous: record } : { outcome: "full" };
   }
 
   /** Whether the disk has space for the rows of a change. Only a change that brings content drops versions for them. */
   findSpaceFor(records: readonly FileRecord[]): boolean {
-    if (!this.#quota.admitsChange(records)) return false;
+    const { eviction, quota, space, writer } = this.#parts;
+    if (!quota.admitsChange(records)) return false;
     const bytes = bytesOfRows(records);
-    const lacking = () => bytes - (this.#space.bytesLeft ?? Infinity);
-    if (!this.#space.isFull && lacking() < 0) return true;
-    const bringsContent = records.some((record) => record.size > 0 && this.#writer.bringsContent(record));
+    const lacking = () => bytes - (space.bytesLeft ?? Infinity);
+    if (!space.isFull && lacking() < 0) return true;
+    const bringsContent = records.some((record) => record.size > 0 && writer.bringsContent(record));
     const attempts = bringsContent
-      ? this.#eviction.attempts(() => ({ bytes: lacking() }))
-      : this.#eviction.attemptsInReserve(() => bytes);
+      ? eviction.attempts(() => ({ bytes: lacking() }))
+      : eviction.attemptsInReserve(() => bytes);
     return attempts.some(() => lacking() < 0);
   }
 
@@ -140,27 +127,29 @@ export class BatchWriter {
    * @throws {StoreFullError} If even the reserve is used up.
    */
   writeDecided(records: readonly FileRecord[]): void {
+    const { eviction, space } = this.#parts;
     const action = "write the records of a change";
     const write = () => this.#commit(records.map((record) => ({ record })), { isFull: false, isDecided: true });
     if (ifSpace(action, write) !== undefined) return;
-    this.#space.releaseReserve();
+    space.releaseReserve();
     if (records.length > fewRecords) {
       for (let at = 0; at < records.length; at += fewRecords) this.writeDecided(records.slice(at, at + fewRecords));
       return;
     }
     // The change is acknowledged. If uploads or other programs have taken its space since, versions have to give way.
     const isWritten = ifSpace(action, write) ??
-      this.#eviction.attempts(() => ({ bytes: bytesOfRows(records) })).some(() => ifSpace(action, write));
-    if (!isWritten) this.#space.withReserve(action, write);
+      eviction.attempts(() => ({ bytes: bytesOfRows(records) })).some(() => ifSpace(action, write));
+    if (!isWritten) space.withReserve(action, write);
   }
 
   /** Writes a batch in one transaction, and notes what that has done. */
   #commit(batch: readonly RecordWrite[], options: WriteOptions): Written {
-    const written = this.#writer.write(batch, options);
-    this.#cleaner.noteWritten(batch, written);
-    this.#space.noteTransaction(batch.length * loggedBytesMax);
+    const { cleaner, space, trimmer, writer } = this.#parts;
+    const written = writer.write(batch, options);
+    cleaner.noteWritten(batch, written);
+    space.noteTransaction(batch.length * loggedBytesMax);
     this.unsyncedWrites += batch.length;
-    if (written.storedBytes > 0) this.#trimmer.noteStored(written.storedBytes);
+    if (written.storedBytes > 0) trimmer.noteStored(written.storedBytes);
     return written;
   }
 }

@@ -26,6 +26,7 @@ import { isActive } from "../../protocol/internal_files/computer.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import { type Problem, StatusError } from "../../files/problem.ts";
+import { closing } from "../../runtime/closing.ts";
 import { logger } from "../../runtime/log.ts";
 import {
   currentLogins,
@@ -414,11 +415,8 @@ export class Logins {
     const files = await this.#backend.list({ prefix: internalNames.logins, after: "", limit: loginsMax });
     return files?.flatMap(({ sha256 }) => {
       const body = this.#backend.openBody(sha256);
-      try {
-        return decodeLogin(new TextDecoder().decode(body?.bytes ?? new Uint8Array())) ?? [];
-      } finally {
-        body?.close();
-      }
+      using _ = closing(body);
+      return decodeLogin(new TextDecoder().decode(body?.bytes ?? new Uint8Array())) ?? [];
     });
   }
 

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import type { Member, MemberStatus } from "../../../lib/ring/membership/member.ts";
-import { findGone } from "../../../lib/server/peers/gone_member.ts";
+import { findGone } from "../../../lib/server/peers/leaving_members.ts";
 
 function memberOf(id: string, status: MemberStatus): Member {
   return { id, incarnation: 1, status, address: `10.0.0.1:${4000 + id.length}`, position: "00" };

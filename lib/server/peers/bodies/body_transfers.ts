@@ -12,7 +12,7 @@
  * servers keep their parts, and the client can go on at any of them.
  *
  * A body that a client has sent as a patch does not go round the ring. Each server fetches the pieces that it lacks
- * when the record arrives (`fetch_pieces.ts`). Neither does a body whose bytes they have (`known_bytes.ts`).
+ * when the record arrives (`body_fetches.ts`). Neither does a body whose bytes they have (`known_bytes.ts`).
  */
 import { addAbortListener } from "node:events";
 import type { ReceivedBody } from "../../../files/backend.ts";
@@ -26,6 +26,7 @@ import type { Address } from "../../../ring/address.ts";
 import { emptySha256, type FileRecord } from "../../../ring/file_record.ts";
 import type { Member, MemberId } from "../../../ring/membership/member.ts";
 import { BoundedMap } from "../../../runtime/bounded_map.ts";
+import { within } from "../../../runtime/clock.ts";
 import { internalErrors } from "../../../runtime/internal_errors.ts";
 import { logger, verbosity } from "../../../runtime/log.ts";
 import type { Refusals } from "../../../status/traffic/activity.ts";
@@ -422,11 +423,7 @@ export class BodyTransfers {
   }
 
   async #untilBegun(name: string): Promise<void> {
-    const beginning = this.#awaitedUploads.get(name) ?? Promise.withResolvers<void>();
-    this.#awaitedUploads.set(name, beginning);
-    const timer = setTimeout(() => beginning.resolve(), beginMs);
-    await beginning.promise;
-    clearTimeout(timer);
+    await within(beginMs, this.#awaitedUploads.getOrInsertComputed(name, () => Promise.withResolvers()).promise);
     this.#awaitedUploads.delete(name);
   }
 

@@ -11,6 +11,7 @@
 import { partName } from "../../../protocol/internal_files/names.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
 import { type FileRecord, isLargePart, partsFolder } from "../../../ring/file_record.ts";
+import { closing } from "../../../runtime/closing.ts";
 import type { BodyRange, Store } from "../../../storage/store.ts";
 
 /** The fetch of a part. */
@@ -69,13 +70,10 @@ export class KnownBytes {
   async *#read(sha256: string, range: BodyRange): AsyncGenerator<Uint8Array, number> {
     const body = this.#store.hasBody(sha256) ? this.#store.openBody(sha256) : undefined;
     if (body === undefined) return 0;
-    try {
-      const end = Math.min(range.end, body.size);
-      if (end <= range.start) return 0;
-      yield* body.chunks({ start: range.start, end });
-      return end - range.start;
-    } finally {
-      body.close();
-    }
+    using _ = closing(body);
+    const end = Math.min(range.end, body.size);
+    if (end <= range.start) return 0;
+    yield* body.chunks({ start: range.start, end });
+    return end - range.start;
   }
 }

@@ -4,7 +4,7 @@ import { isAsReachable } from "../../../../lib/protocol/wire/entrances.ts";
 import { hideAddress } from "../../../../lib/ring/address.ts";
 import type { Member } from "../../../../lib/ring/membership/member.ts";
 import { Dialler } from "../../../../lib/server/peers/dialler.ts";
-import { isReachedByAll } from "../../../../lib/server/peers/nat/later_probe.ts";
+import { isReachedByAll } from "../../../../lib/server/peers/nat/probe.ts";
 import { keepHiddenChoice } from "../../../../lib/server/peers/own_address.ts";
 import { testInDirectory } from "../../../storage/in_directory.ts";
 import { testWithNet } from "../../../support/permission.ts";

@@ -1,10 +1,17 @@
-/** Finds the member that a FORGET names. */
+/** Removes members: finds the one that a FORGET names, and sends a LEAVE for the web UI, which can stop any server. */
 import type { ListedMember, MemberAnswer } from "../../protocol/requests.ts";
 import { localAddressOf } from "../../ring/address.ts";
-import { isLive, type MemberId } from "../../ring/membership/member.ts";
+import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
+import type { Dialler } from "./dialler.ts";
+import { logger } from "../../runtime/log.ts";
 
 /** How many digits of an id a FORGET must have at least, so that it does not match another member by mistake. */
 const idDigitsMin = 4;
+
+/** How long a server that is asked to leave may take for its answer, as it asks the others, in milliseconds. */
+const leaveMsMax = 8000;
+
+const log = logger("fetch");
 
 /**
  * Finds the member to forget, by its address, its name, or the beginning of its id. The status is 200 if it is dead or
@@ -37,4 +44,25 @@ export function isMeant({ id, address, name }: ListedMember, text: string): bool
 /** Whether a text is the beginning of an id, and is long enough. */
 export function isIdMeant(id: MemberId, text: string): boolean {
   return text.length >= idDigitsMin && id.startsWith(text);
+}
+
+/** Asks the live member at this address to leave the ring, and to stop; it may be this server. */
+export async function askToLeave(
+  address: string,
+  { members, dialler }: { readonly members: readonly Member[]; readonly dialler: Dialler },
+): Promise<MemberAnswer> {
+  const type = "LEAVE";
+  const member = members.find((member) => member.address === address);
+  if (member === undefined || !isLive(member)) {
+    return { type, status: 404, error: "No live server has this address: `ring status` lists the servers" };
+  }
+  try {
+    const request = { type, safely: true } as const;
+    const answer = await dialler.ask(address, request, { stallMs: leaveMsMax });
+    if (answer?.type === type) return { ...answer, id: member.id, address };
+    if (answer?.type === "ERROR") return { type, status: answer.status, error: answer.error };
+  } catch (error) {
+    log.debug(() => `cannot ask ${address} to leave: ${String(error)}`);
+  }
+  return { type, status: 504, error: `${localAddressOf(address)} does not answer` };
 }
