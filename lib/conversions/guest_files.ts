@@ -86,6 +86,6 @@ async function mark(
 async function isOnlyProtection(backend: Files, { name }: FileRecord): Promise<boolean> {
   if (!isHeadersFile(name)) return false;
   const [rules, folder] = [new SiteRules(backend), folderAbove(name)];
-  const { headers } = await rules.rulesOf(folder);
+  const { headers } = await rules.files.rulesOf(folder);
   return headers?.hasPasswords !== false && await rules.guardOf(folder, { outside: folder }) === undefined;
 }

@@ -17,11 +17,13 @@ import type {
 } from "../protocol/requests.ts";
 import type { ListedPreview } from "../protocol/wire/deploy_messages.ts";
 import type { FileRecord } from "../ring/file_record.ts";
+import { Turns } from "../runtime/turn.ts";
 import type { ProtectedPlace } from "../storage/versions/version_choice.ts";
 import type { Computers } from "./access/computers.ts";
 import type { RingPrivacy } from "./access/ring_privacy.ts";
 import type { Files, Refused } from "./backend.ts";
 import type { History } from "./history/history.ts";
+import { ResourceError } from "./problem.ts";
 
 /** A change of a site that is not published yet. */
 export interface Preview {
@@ -93,4 +95,17 @@ export interface Backend extends Files, Admin {
   readonly privacy: RingPrivacy;
   /** The first names in a folder on this server's disk, without the folder. The other servers may have more. */
   namesHere(prefix: string, limit: number): readonly string[];
+}
+
+/** Refuses an action of the web UI if its client lacks the password of one of the files. A terminal has the secret. */
+export async function assertMayUse(
+  names: readonly string[],
+  { mayUse, command }: { readonly mayUse: MayUse | undefined; readonly command: string },
+): Promise<void> {
+  const turns = new Turns();
+  for (const name of mayUse === undefined ? [] : names) {
+    await turns.share();
+    if (await mayUse?.(name)) continue;
+    throw new ResourceError(403, `Some of the files have passwords, so do this in a terminal: "ring ${command}"`);
+  }
 }

@@ -4,7 +4,6 @@ import type { FileRequest } from "../ring/step.ts";
 import type { BodyReader } from "../storage/store.ts";
 import type { Files, NameOptions } from "./backend.ts";
 import { type ClientFile, recordIn } from "./client_file.ts";
-import { isOnDisk } from "./folder.ts";
 import { ResourceError } from "./problem.ts";
 
 /** How to look for a name. */
@@ -93,4 +92,9 @@ export async function askRing(
   body?.close();
   if (status === 404) return { outcome: "missing" };
   return { outcome: "unknown", status: status === 200 ? 503 : status, error };
+}
+
+/** Whether this server's disk has the newest record of a file, as far as it knows. */
+export function isOnDisk(backend: Pick<Files, "knowsNewest" | "folderOf">, name: string): boolean {
+  return backend.knowsNewest(name) && backend.folderOf(name).hasRecords;
 }

@@ -2,7 +2,7 @@
  * Reads and changes the small files that the ring stores for itself. `lib/protocol/internal_files/names.ts` lists them.
  */
 import { internalNames } from "../protocol/internal_files/names.ts";
-import { pageRecordsMax } from "../ring/file_record.ts";
+import { exists, pageRecordsMax } from "../ring/file_record.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import { closing } from "../runtime/closing.ts";
 import type { BodyReader } from "../storage/store.ts";
@@ -105,8 +105,7 @@ export class InternalFiles {
 
 /** Whether the owner has dismissed the problem with this ID, as far as this server knows. */
 export function isDismissedAt(backend: Pick<Files, "look">, id: string): boolean {
-  const record = backend.look(internalNames.dismissed + id);
-  return record !== undefined && !record.deleted;
+  return exists(backend.look(internalNames.dismissed + id));
 }
 
 /** Reads a small body as text, and closes it. */

@@ -13,8 +13,8 @@ import { compareName } from "../storage/store_rules.ts";
 import type { FileChange, Files, Refusal } from "./backend.ts";
 import type { ClientFile } from "./client_file.ts";
 import { nameForms } from "./file_request.ts";
-import { lastCharacter } from "./folder.ts";
 import { ResourceError } from "./problem.ts";
+import { lastCharacter } from "./walk.ts";
 
 const remedy = "Start that server. If it is gone for good, `ring restore --lost` its files from a backup, and " +
   "`ring forget` it last";

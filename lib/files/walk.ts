@@ -13,6 +13,9 @@ const pageRecords = 1000;
 /** The refusal of a request that needs a list, if there is none. */
 export const unlisted = { status: 503, error: "No server that holds every file can be reached; try again" } as const;
 
+/** Sorts after every name in a folder, except the few that begin with this character themselves. */
+export const lastCharacter = "\u{10ffff}";
+
 /** No server that has every file can be reached. */
 export class UnlistedError extends ResourceError {
   constructor() {
@@ -67,4 +70,9 @@ export function unlessUnlisted<Result>(work: Promise<Result>): Promise<Result | 
     if (error instanceof UnlistedError) return undefined;
     throw error;
   });
+}
+
+/** The name after which to continue: after everything in the entry, if it is a folder. */
+export function endOf(name: string): string {
+  return name.endsWith("/") ? name + lastCharacter : name;
 }

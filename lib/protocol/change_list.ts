@@ -22,7 +22,7 @@
  */
 import { addressLengthMax } from "../ring/address.ts";
 import { type FileRecord, nameBytesMax } from "../ring/file_record.ts";
-import type { KnownRecords } from "../ring/repair/known_records.ts";
+import type { KnownRecords } from "../ring/repair/due_records.ts";
 import { BoundedMap } from "../runtime/bounded_map.ts";
 import {
   emptyOr,

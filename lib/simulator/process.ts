@@ -15,8 +15,7 @@ import { isLive, type Member, type MemberId } from "../ring/membership/member.ts
 import type { MemberMessage } from "../ring/message.ts";
 import type { NodeOptions } from "../ring/node.ts";
 import type { CompletenessReport } from "../ring/repair/completeness.ts";
-import type { DueView } from "../ring/repair/due_records.ts";
-import type { KnownRecords } from "../ring/repair/known_records.ts";
+import type { DueView, KnownRecords } from "../ring/repair/due_records.ts";
 import type { PrivateDueView } from "../ring/repair/private_due.ts";
 import type {
   Effect,

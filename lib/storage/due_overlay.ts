@@ -1,7 +1,6 @@
 /** Reads a store as if it had the due records of its server (`lib/ring/repair/due_set.ts`). */
 import type { FileRecord } from "../ring/file_record.ts";
-import type { DueView } from "../ring/repair/due_records.ts";
-import type { KnownRecords } from "../ring/repair/known_records.ts";
+import type { DueView, KnownRecords } from "../ring/repair/due_records.ts";
 import type { PrivateDueView } from "../ring/repair/private_due.ts";
 import type { ComparedStore } from "./compared_pages.ts";
 import { readPages } from "./pending_records.ts";

@@ -3,20 +3,24 @@
  * actions. `ring_routes.ts` checks the ports, the keys, the methods and the right of a row, in this order, and then
  * calls its handler. `tests/web/route_answers.txt` has the result for each kind of client.
  */
+import { gzipSync } from "node:zlib";
 import type { Key } from "../files/access/key.ts";
-import { redirectToFolder, type Reply } from "./http/reply.ts";
+import { acceptedCodings } from "./files/content_coding.ts";
+import { redirectToFolder, type Reply, withFields } from "./http/reply.ts";
 import { allowReading, healthChecks, queryOf, type WebRequest } from "./http/request.ts";
 import { pagePaths, pageReply } from "./page.ts";
 import type { RingRoutes } from "./ring_routes.ts";
 import * as actions from "./api/actions.ts";
 import { empty, replyWithDeleted, undelete } from "./api/trash.ts";
-import { compressList } from "./api/compression.ts";
 import type { Control } from "./api/control.ts";
 import { atFolder, type PastHandler, replyAtTime, replyWithLog, replyWithVersions } from "./api/past.ts";
 import { extend, relink, setAccess, share, showLink, unshare } from "./api/shares.ts";
 import { judgeTransfer } from "./api/verdicts.ts";
 import { additionsPath, tusPath } from "./tus.ts";
 import type { Side } from "./web_options.ts";
+
+/** The shortest list that is compressed, in characters. A shorter one fits into the first packets anyway. */
+const compressedLengthMin = 8 * 1024;
 
 /** A request that has passed the checks of its route. */
 export interface Call {
@@ -269,10 +273,6 @@ function report(reply: (control: Control, request: WebRequest) => Reply | Promis
   return (routes, call) => reply(routes.controlFor(call), call.request);
 }
 
-function compressed(handle: Handle): Handle {
-  return async (routes, call) => compressList(call.request, await handle(routes, call));
-}
-
 function past(reply: PastHandler): Handle {
   return (routes, call) => routes.showPast(call, reply);
 }
@@ -289,4 +289,20 @@ function adminAction(act: actions.AdminAction, { hasDryRun = false } = {}): Omit
   const handle: Handle = (routes, call) =>
     action((context) => act(context, routes.adminFor(call)), { hasDryRun }).handle(routes, call);
   return { methods: post, right: "write", handle };
+}
+
+/**
+ * Compresses the replies with gzip if the client accepts that. A reply has to be one page of a list, because this blocks
+ * the event loop: a page of 1,000 files takes a few milliseconds.
+ */
+function compressed(handle: Handle): Handle {
+  return async (routes, call) => {
+    const reply = await handle(routes, call);
+    if ("detail" in reply || typeof reply.body !== "string" || reply.body.length < compressedLengthMin) return reply;
+    if (!acceptedCodings(call.request.headers["accept-encoding"]).includes("gzip")) return reply;
+    return withFields({ ...reply, body: gzipSync(reply.body) }, {
+      "Content-Encoding": "gzip",
+      "Vary": "Accept-Encoding",
+    });
+  };
 }

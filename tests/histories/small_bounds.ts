@@ -67,7 +67,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   // Files, their readers and their past
   "files/access/private_folders.ts": { knownMax: 2 },
   "files/access/recent_answers.ts": { answersMax: 2 },
-  "files/access/site_rules.ts": { pastHeadersMax: 1 },
+  "files/access/rule_files.ts": { pastHeadersMax: 1 },
   "files/change.ts": { linesAtOnce: 2, changesAtOnce: 2 },
   "files/history/command_list.ts": { unlistedMax: 2 },
   "files/file_cache.ts": { cacheBytesMax: 4000, namesMax: 4 },

@@ -34,7 +34,7 @@ export const versionBugs: readonly PlantedBug[] = [
   {
     name: "a server that is catching up sends a purged version",
     rule: "purge",
-    file: "lib/files/versions/missed_purges.ts",
+    file: "lib/files/versions/version_requests.ts",
     find: "purgedBefore(mark) > stamp",
     replace: "false",
   },

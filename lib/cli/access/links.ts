@@ -6,9 +6,11 @@ import {
   atPlace,
   createKey,
   decodeKey,
+  decodeLinkTime,
   encodeKey,
   keyFileOf,
   linkDaysMax,
+  linkTimeOf,
   passwordOf,
   placeOfLink,
   placesOfLink,
@@ -21,7 +23,6 @@ import {
   linkNoteOf,
   moveNotesOf,
 } from "../../protocol/internal_files/link_note.ts";
-import { decodeLinkTime, linkTimeOf } from "../../protocol/internal_files/link_time.ts";
 import { markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { isTopFolder } from "../../protocol/internal_files/privacy.ts";

@@ -1,6 +1,6 @@
 /** `ring restore --deleted`: brings deleted files back, each as it was last. It replaces and deletes nothing. */
 import { RingError } from "../../client/ring_error.ts";
-import { planUndelete } from "../../files/trash/trash_steps.ts";
+import { planUndelete } from "../../files/trash/trash.ts";
 import { optional } from "../../protocol/field.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import { isLog } from "../../protocol/records/sqlite_files.ts";

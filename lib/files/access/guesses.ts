@@ -10,9 +10,10 @@ import { Turns } from "../../runtime/turn.ts";
 import { takeSmall } from "../../storage/body.ts";
 import type { Files, NameOptions, Refused } from "../backend.ts";
 import { findRecord } from "../find_file.ts";
+import type { FoundProtection } from "./guards.ts";
 import { findProtection } from "./listed_readers.ts";
 import { rulesAfter } from "./readers.ts";
-import type { FoundProtection, SiteRules } from "./site_rules.ts";
+import type { SiteRules } from "./site_rules.ts";
 import type { Write, Writes } from "./write_intent.ts";
 
 /** The writes of files in a change. */

@@ -20,10 +20,11 @@ import type { Files, Refused, Source } from "../backend.ts";
 import { currentRequester } from "../client_changes.ts";
 import { isInRing } from "../client_file.ts";
 import { walk } from "../walk.ts";
+import { readersAt } from "./guards.ts";
 import { type Permission, type Permissions, withPermission } from "./permission.ts";
 import { aclOf, deletedFoldersOf, markerOf, stillHolding } from "./private_folders.ts";
 import { isCovered, rulesAfter } from "./readers.ts";
-import { readersAt, type SiteRules } from "./site_rules.ts";
+import type { SiteRules } from "./site_rules.ts";
 import type { Write, Writes } from "./write_intent.ts";
 
 /** The writes of a change, and the state before it. */

@@ -9,10 +9,11 @@ import { Turns } from "../../runtime/turn.ts";
 import type { Files } from "../backend.ts";
 import { currentRequester } from "../client_changes.ts";
 import { walk } from "../walk.ts";
+import { type Guard, usersOf } from "./guards.ts";
 import { isContent } from "./kept_passwords.ts";
 import { isTooLong } from "./permission.ts";
 import { rulesAfter } from "./readers.ts";
-import { type Guard, type SiteRules, usersOf } from "./site_rules.ts";
+import type { SiteRules } from "./site_rules.ts";
 
 /** A write that was accepted. */
 interface Accepted {

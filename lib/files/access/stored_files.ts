@@ -5,7 +5,7 @@
  * one deploy that does not fit would take the site down with its holder. Visitors therefore get the stored files in
  * place of the due ones that no live server has. A file that is private in either record stays closed.
  */
-import { describeFile, type FileRecord } from "../../ring/file_record.ts";
+import { describeFile, exists, type FileRecord } from "../../ring/file_record.ts";
 import type { Answered } from "../../storage/store.ts";
 import type { Files } from "../backend.ts";
 import { isDue, isUnstored } from "../missing.ts";
@@ -19,7 +19,7 @@ export function storedFiles(files: Files): Files {
     return isDue(files, name) && aclOf(newest) !== "private" ? files.server.lookStored(name) : newest;
   };
   // A new file has no stored one. It exists, so a request for it gets 503, and not 404.
-  const isNew = (name: string) => !isFile(look(name)) && isFile(files.look(name));
+  const isNew = (name: string) => !exists(look(name)) && exists(files.look(name));
   return overlay(files, {
     look,
     request: (ask, options) =>
@@ -27,10 +27,6 @@ export function storedFiles(files: Files): Files {
         ? Promise.resolve(open(files, { item: ask.item, record: look(ask.item) }))
         : files.request(ask, options),
   });
-}
-
-function isFile(record: FileRecord | undefined): boolean {
-  return record !== undefined && record.deleted !== true;
 }
 
 function open(files: Files, { item, record }: { item: string; record: FileRecord | undefined }): Answered {

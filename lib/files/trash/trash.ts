@@ -18,20 +18,20 @@ import { folderAbove, foldersAbove, foldersOf, isFolderName, isInternalFile } fr
 import { isOneCommand, originOf } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
-import type { DeletedAnswer, DeletedFile, DeletedRequest, TrashQuery } from "../../protocol/requests.ts";
-import { type FileRecord, internalFolder, pageOf, pageRecordsMax } from "../../ring/file_record.ts";
+import type { DeletedAnswer, DeletedFile, DeletedRequest, PlannedStep, TrashQuery } from "../../protocol/requests.ts";
+import { exists, type FileRecord, internalFolder, pageOf, pageRecordsMax } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { compareName } from "../../storage/store_rules.ts";
 import { type NamedFile, splitIntoFiles } from "../../storage/versions/named_files.ts";
 import { isFolder, nameForms, searchedForms } from "../file_request.ts";
-import { endOf } from "../folder.ts";
 import { positionOf } from "../trash_order.ts";
 import { isDatabase } from "../versions/past_databases.ts";
-import { exists, hasFollowed, readInside } from "../versions/past_folders.ts";
-import { hasReplaced } from "../versions/past_steps.ts";
+import { hasFollowed, readInside } from "../versions/past_folders.ts";
+import { hasReplaced, stepTo } from "../versions/past_steps.ts";
 import type { Versions } from "../versions/versions.ts";
+import { endOf } from "../walk.ts";
 
 /** The ending of a file that the web server sends in place of another one. */
 const compressedEnding = /\.(?:br|gz)$/;
@@ -271,4 +271,22 @@ function belongsTo(log: DeletedFile, database: DeletedFile): boolean {
   if (log.record.stamp > database.deletion.stamp || log.deletion.stamp <= database.record.stamp) return false;
   return log.deletion.stamp >= database.deletion.stamp || isOneCommand(log.deletion, database.deletion) ||
     log.record.stamp >= database.record.stamp;
+}
+
+/**
+ * The steps that bring back the deleted files of a place, and the names of those that come back only by name. Each step
+ * needs a free name, so it replaces nothing.
+ */
+export function planUndelete(
+  files: readonly DeletedFile[],
+  place: string,
+): { readonly steps: readonly PlannedStep[]; readonly skipped: readonly string[] } {
+  const { wanted = [], skipped = [] } = Object.groupBy(
+    files,
+    ({ record, onlyByName }) => onlyByName && record.name.normalize() !== place.normalize() ? "skipped" : "wanted",
+  );
+  return {
+    steps: wanted.flatMap(({ record }) => stepTo(record, undefined) ?? []),
+    skipped: skipped.map(({ record }) => record.name),
+  };
 }

@@ -6,12 +6,11 @@
  */
 import { movedFrom, movedTo } from "../../protocol/records/move.ts";
 import { isOneCommand } from "../../protocol/records/origin.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
+import { exists, type FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { type NamedFile, splitIntoFiles } from "../../storage/versions/named_files.ts";
 import { compareStamps } from "../../storage/versions/version_rules.ts";
 import type { Past, PastFile } from "../past.ts";
-import { exists } from "./past_folders.ts";
 
 /** How many moves of one file are followed. An editor may add one with each of its 100 versions. */
 export const followedMovesMax = 256;

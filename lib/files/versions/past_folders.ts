@@ -6,13 +6,8 @@ import { markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { factOf, type Move } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
+import { exists, type FileRecord } from "../../ring/file_record.ts";
 import { readRecords, type Versions } from "./versions.ts";
-
-/** Whether a record is that of a file or a marker, and no tombstone. */
-export function exists(record: FileRecord | undefined): boolean {
-  return record !== undefined && record.deleted !== true;
-}
 
 /** The records of each of the first files in a folder, and of its first inner markers, the newest first. */
 export function readInside(past: Versions, folder: string): readonly (readonly FileRecord[])[] {

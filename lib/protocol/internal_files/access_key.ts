@@ -241,3 +241,24 @@ export function clientSecretIn(text: string, others: readonly Secret[] = []): Se
 export function keyNameIn(text: string): string | undefined {
   return /^key\.([A-Za-z][\w-]{0,31})\.[\w-]{43}$/.exec(text)?.[1];
 }
+
+/**
+ * The time of a link that was extended. It has a file of its own, as the file of a key is never rewritten: after a
+ * partition, that could undo a click on End.
+ */
+export function linkTimeOf(name: string): string {
+  return internalNames.linkTimes + name;
+}
+
+/** `key` is the stamp of the link's key, and `until` in milliseconds since 1970; `Infinity` for no end. */
+export function encodeLinkTime(key: Stamp, until: number): Uint8Array<ArrayBuffer> {
+  return new TextEncoder().encode(`1 ${key} ${until}\n`);
+}
+
+/**
+ * Reads the time for the key with this stamp; `undefined` if the file is damaged, or for an earlier key of that name.
+ */
+export function decodeLinkTime(text: string, key: Stamp): number | undefined {
+  const [, stamp, until] = /^1 (\S+) (\d+|Infinity)\n$/.exec(text) ?? [];
+  return stamp === key ? Number(until) : undefined;
+}

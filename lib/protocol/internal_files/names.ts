@@ -63,7 +63,7 @@ const table = {
   computers: { prefix: "_ring/notices/computers/keys/", about: "ring", guard: "fixed" },
   computerUses: { prefix: "_ring/notices/computers/uses/", about: "ring", guard: "fixed" },
   invitations: { prefix: "_ring/notices/computers/invitations/", about: "ring", guard: "fixed" },
-  /** The ends and the moves of links (`link_note.ts`), and their extended times (`link_time.ts`). */
+  /** The ends and the moves of links (`link_note.ts`), and their extended times (`access_key.ts`). */
   linkNotes: { prefix: "_ring/notices/links/", about: "ring", guard: "fixed" },
   linkMoves: { prefix: "_ring/notices/link-moves/", about: "ring", guard: "fixed" },
   linkTimes: { prefix: "_ring/notices/link-times/", about: "ring", guard: "fixed" },

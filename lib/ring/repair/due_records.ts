@@ -6,8 +6,8 @@
  */
 import { type FileRecord, internalFolder } from "../file_record.ts";
 import type { MemberId } from "../membership/member.ts";
+import type { Stamp } from "../stamp.ts";
 import { type DueEntry, DueSet } from "./due_set.ts";
-import type { KnownRecords } from "./known_records.ts";
 import { isRuleFile } from "./urgency.ts";
 
 /** The due records on disk. A `save` has only the entries that have changed. */
@@ -85,5 +85,40 @@ export class DueRecords extends DueSet {
     this.#changed.add(name);
     this.isUnsaved = true;
     this.version++;
+  }
+}
+
+/**
+ * The records that readers get: those on the disk, replaced by the due ones of both sets (`due_set.ts`).
+ *
+ * The due records of the site and of private files, as one set. `DueSet` describes the methods.
+ */
+export class KnownRecords {
+  readonly #site: DueSet;
+  readonly #private: DueSet;
+
+  constructor(site: DueSet, others: DueSet) {
+    this.#site = site;
+    this.#private = others;
+  }
+
+  get isEmpty(): boolean {
+    return this.#site.isEmpty && this.#private.isEmpty;
+  }
+
+  has(name: string): boolean {
+    return this.#site.has(name) || this.#private.has(name);
+  }
+
+  isUnconfirmed(name: string, stamp?: Stamp): boolean {
+    return this.#site.isUnconfirmed(name, stamp) || this.#private.isUnconfirmed(name, stamp);
+  }
+
+  newest(name: string, own: FileRecord | undefined): FileRecord | undefined {
+    return this.#site.newest(name, this.#private.newest(name, own));
+  }
+
+  newestConfirmed(name: string, own: FileRecord | undefined): FileRecord | undefined {
+    return this.#site.newestConfirmed(name, this.#private.newestConfirmed(name, own));
   }
 }

@@ -5,7 +5,7 @@
  */
 import type { Files, Refused } from "../../files/backend.ts";
 import { withoutRequester } from "../../files/client_changes.ts";
-import { endOf } from "../../files/folder.ts";
+import { endOf } from "../../files/walk.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { rootSiteName, siteFolderOf } from "../../protocol/internal_files/privacy.ts";
 import { isInternalFile } from "../../protocol/records/name.ts";

@@ -1,8 +1,8 @@
 /** The files of the ring itself, as a folder: each server has all of them on its disk, or asks the others. */
-import { refuseHeaders } from "../../files/access/site_rules.ts";
+import { refuseHeaders } from "../../files/access/rule_files.ts";
 import type { ListQuery, NameOptions, ReceivedBody, Refusal } from "../../files/backend.ts";
 import { folderConflict, lookForms, type NewFile, requestForms } from "../../files/file_request.ts";
-import { endOf } from "../../files/folder.ts";
+import { endOf } from "../../files/walk.ts";
 import { isInternalFile } from "../../protocol/records/name.ts";
 import type { ClientAnswer, ClientRequest } from "../../protocol/requests.ts";
 import type { Address } from "../../ring/address.ts";

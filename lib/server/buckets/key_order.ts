@@ -14,7 +14,7 @@
  * MinIO has the right order. But if a list continues within a folder, it counts the keys of the folder's neighbours for
  * the page, and then leaves out others. {@linkcode listLevelByLevel} never asks for such a page.
  */
-import { endOf } from "../../files/folder.ts";
+import { endOf } from "../../files/walk.ts";
 import type { StoreHabits } from "../../protocol/requests.ts";
 import type { BucketObject, ListOptions, ListPage } from "../../storage/bucket/bucket_types.ts";
 import { compareName } from "../../storage/store_rules.ts";

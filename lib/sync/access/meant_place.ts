@@ -3,7 +3,7 @@
  * `site/members/`.
  */
 import type { RingClient } from "../../client/client.ts";
-import { endOf } from "../../files/folder.ts";
+import { endOf } from "../../files/walk.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
 
 /** How many files of one folder at the top of the ring are searched. */

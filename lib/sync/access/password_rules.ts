@@ -4,7 +4,7 @@
  */
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { fallbackOf, type Guard, guardAmong } from "../../files/access/site_rules.ts";
+import { fallbackOf, type Guard, guardAmong } from "../../files/access/guards.ts";
 import { ruleBytesMax } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";

@@ -3,7 +3,7 @@
  * rules by now, or none.
  */
 import { join } from "node:path";
-import { guardAmong, readersAt } from "../../files/access/site_rules.ts";
+import { guardAmong, readersAt } from "../../files/access/guards.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { isClosing } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";

@@ -4,9 +4,9 @@
  */
 import { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
+import { type Guard, usersOf } from "../../files/access/guards.ts";
 import { isContent } from "../../files/access/kept_passwords.ts";
 import { isCovered } from "../../files/access/readers.ts";
-import { type Guard, usersOf } from "../../files/access/site_rules.ts";
 import {
   folderAbove,
   headersName,

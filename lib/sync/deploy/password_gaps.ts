@@ -1,9 +1,9 @@
 /** Finds passwords in an upload that protect less than their author probably thinks. */
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
+import { usersOf } from "../../files/access/guards.ts";
 import { isContent } from "../../files/access/kept_passwords.ts";
 import { isCovered } from "../../files/access/readers.ts";
-import { usersOf } from "../../files/access/site_rules.ts";
 import { rulePathOf } from "../../files/site/path_table.ts";
 import { likeHeaders, type SiteHeaders } from "../../files/site/site_headers.ts";
 import {

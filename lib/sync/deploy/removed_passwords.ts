@@ -2,7 +2,7 @@
 import type { RingClient } from "../../client/client.ts";
 import { collectFiles } from "../../client/files_limit.ts";
 import type { Remote } from "../../client/remote.ts";
-import { guardAmong } from "../../files/access/site_rules.ts";
+import { guardAmong } from "../../files/access/guards.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { headersName, isHeadersFile, isWithin } from "../../protocol/records/name.ts";

@@ -1,5 +1,5 @@
 /** Reads the files `_headers` and `_redirects` of a site, and finds its service worker, before they are uploaded. */
-import { guardAmong, readersAt } from "../../files/access/site_rules.ts";
+import { guardAmong, readersAt } from "../../files/access/guards.ts";
 import { describeIgnored, ruleBytesMax } from "../../files/site/path_table.ts";
 import { Redirects, redirectsName } from "../../files/site/redirects.ts";
 import { installsWorker, isWorkerName } from "../../files/site/service_workers.ts";

@@ -2,9 +2,9 @@
  * Answers the requests about the trash under `/_ring/`. Their parameter `name` is a file or a folder; without it, all
  * files.
  */
-import type { Admin } from "../../files/admin.ts";
+import { type Admin, assertMayUse } from "../../files/admin.ts";
+import { planUndelete } from "../../files/trash/trash.ts";
 import { cursorAfter } from "../../files/trash_order.ts";
-import { planUndelete } from "../../files/trash/trash_steps.ts";
 import { StatusError } from "../../files/problem.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
@@ -108,15 +108,8 @@ export const empty: AdminAction = (context, admin) =>
     if (plan.type === "ERROR") return { status: plan.status, detail: plan.error };
     if (request.older && !plan.older) return { status: 409, detail: "Upgrade all servers first" };
     const places = [...plan.purged, ...plan.folders ?? []].map(({ name }) => placeOf(name) ?? name);
-    for (const name of [...places, ...plan.skipped, ...plan.next ? [plan.next] : []]) {
-      if (await mayUse(name)) continue;
-      return {
-        status: 403,
-        detail: `Some of the files have passwords, so do this in a terminal: "ring purge ${prefix || "/"} --${
-          request.older ? "older" : "deleted"
-        }"`,
-      };
-    }
+    const command = `purge ${prefix || "/"} --${request.older ? "older" : "deleted"}`;
+    await assertMayUse([...places, ...plan.skipped, ...plan.next ? [plan.next] : []], { mayUse, command });
     const answer = await server.emptyTrash({ ...request, upTo });
     if (answer.type === "ERROR") return { status: answer.status, detail: answer.error };
     const { purged, skipped, next } = answer;

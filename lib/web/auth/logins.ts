@@ -23,10 +23,10 @@
 import type { Backend } from "../../files/admin.ts";
 import { listOrEmpty } from "../../files/walk.ts";
 import { isActive } from "../../protocol/internal_files/computer.ts";
+import { exists } from "../../ring/file_record.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { receiveFile, sourceOf } from "../../files/file_request.ts";
 import { type Problem, StatusError } from "../../files/problem.ts";
-import { closing } from "../../runtime/closing.ts";
 import { logger } from "../../runtime/log.ts";
 import {
   currentLogins,
@@ -56,6 +56,7 @@ import {
   withOnlySession,
 } from "../../protocol/wire/token.ts";
 import { stampMillis } from "../../ring/stamp.ts";
+import { takeSmallText } from "../../storage/body.ts";
 import { releaseReply, type Reply } from "../http/reply.ts";
 import {
   clientOf,
@@ -125,7 +126,7 @@ export class Logins {
     const sessions = side === "ring" && isEmbedded(request)
       ? []
       : sessionsIn(cookie).filter((session) => this.#isFor(session, side)).slice(0, sessionsMax).filter((session) =>
-        this.#isValid(session)
+        this.#isGenuine(session) && !this.#hasEnded(session)
       ).sort((a, b) => this.#rankOf(a) - this.#rankOf(b) || b.end - a.end);
     const chosen = ticket === undefined ? this.#choose(request, sessions) : this.#sessionFor(request, ticket, sessions);
     this.#admitted.set(request, { sessions, chosen, ...(ticket && { hasTicket: true }) });
@@ -356,10 +357,6 @@ export class Logins {
     return origin === "site";
   }
 
-  #isValid(session: Session): boolean {
-    return this.#isGenuine(session) && !this.#hasEnded(session);
-  }
-
   /** Whether this ring has made a session, and it has not expired. */
   #isGenuine(session: Session): boolean {
     const secret = this.secretOf(session);
@@ -370,16 +367,11 @@ export class Logins {
     const computer = computerOf(token);
     if (computer !== undefined && !isActive(this.#backend.computerKeeper?.computers.look(computer))) return true;
     const id = loginIdOf(token);
-    return id === undefined ? this.#isSpent(logouts, token) : !this.#exists(internalNames.logins + id);
-  }
-
-  #exists(name: string): boolean {
-    const record = this.#backend.look(name);
-    return record !== undefined && record.deleted !== true;
+    return id === undefined ? this.#isSpent(logouts, token) : !exists(this.#backend.look(internalNames.logins + id));
   }
 
   #isSpent({ prefix }: SpentFolder, { nonce }: Token): boolean {
-    return this.#spentHere.has(nonce) || this.#exists(prefix + nonce);
+    return this.#spentHere.has(nonce) || exists(this.#backend.look(prefix + nonce));
   }
 
   /** Uses up a token. Returns `false` if it was used up before, also at the same moment at another server. */
@@ -413,11 +405,7 @@ export class Logins {
 
   async #readAll(): Promise<StoredLogin[] | undefined> {
     const files = await this.#backend.list({ prefix: internalNames.logins, after: "", limit: loginsMax });
-    return files?.flatMap(({ sha256 }) => {
-      const body = this.#backend.openBody(sha256);
-      using _ = closing(body);
-      return decodeLogin(new TextDecoder().decode(body?.bytes ?? new Uint8Array())) ?? [];
-    });
+    return files?.flatMap(({ sha256 }) => decodeLogin(takeSmallText(this.#backend.openBody(sha256))) ?? []);
   }
 
   /** Stores a file unless it exists. Returns the status of the answer. */

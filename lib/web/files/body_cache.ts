@@ -79,12 +79,8 @@ export class BodyCache {
   ): Promise<Uint8Array | undefined> {
     let bytes: Uint8Array | undefined;
     try {
-      let reading = this.#reading.get(sha256);
-      if (reading === undefined) {
-        reading = readWhole(size, open).finally(() => this.#reading.delete(sha256));
-        this.#reading.set(sha256, reading);
-      }
-      bytes = await reading;
+      const read = () => readWhole(size, open).finally(() => this.#reading.delete(sha256));
+      bytes = await this.#reading.getOrInsertComputed(sha256, read);
       loan.bytes = bytes;
       if (bytes !== undefined) this.#kept.keep(sha256, bytes, bytes.length);
     } finally {

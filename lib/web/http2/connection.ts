@@ -25,6 +25,8 @@ import { Stream } from "./stream.ts";
 /** A connection that has sent fewer bytes has left none in the system's buffers for long. */
 const bufferedBytesMin = 64 * 1024;
 
+const warningStart = "Deno.serve: request.signal aborts on successful responses";
+
 /** One connection of a client. {@linkcode ClientConnection} describes its public members. */
 export class Http2Connection implements ClientConnection {
   readonly requests: RequestLog;
@@ -179,4 +181,23 @@ export class Http2Connection implements ClientConnection {
     } else if (this.#share.waiting.has(stream)) stream.watchForReset();
     return stream.response;
   }
+}
+
+let isMuted = false;
+
+/**
+ * Keeps a warning of Deno out of the log. The file of `deno compile` ignores `--unstable-no-legacy-abort`, so its
+ * `Deno.serve` also aborts the signal of a request that has succeeded, and prints a warning about that. It does not
+ * apply: by then, `completed` has told the stream that its reply was sent (`stream.ts`).
+ *
+ * Makes `console.warn` drop this one warning, for the rest of the process.
+ */
+export function muteAbortWarning(): void {
+  if (isMuted) return;
+  isMuted = true;
+  const { warn } = console;
+  console.warn = (...values: unknown[]) => {
+    const [first] = values;
+    if (typeof first !== "string" || !first.startsWith(warningStart)) warn(...values);
+  };
 }

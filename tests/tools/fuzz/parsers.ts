@@ -4,7 +4,7 @@ import { describeFailure } from "../../../lib/cli/failure.ts";
 import { readSettings } from "../../../lib/cli/server/server_folder.ts";
 import { parseServerCommand } from "../../../lib/cli/server/server_flags.ts";
 import { mergeSettings, parseSettings } from "../../../lib/cli/service/install_service.ts";
-import { guardAmong } from "../../../lib/files/access/site_rules.ts";
+import { guardAmong } from "../../../lib/files/access/guards.ts";
 import { readFacts } from "../../../lib/files/photos/dates.ts";
 import { readRange } from "../../../lib/files/photos/format.ts";
 import { removeGps } from "../../../lib/files/photos/gps.ts";

@@ -232,7 +232,7 @@ const cases: readonly Case[] = [
   {
     rule: "import-direction",
     file: "lib/page/page.ts",
-    refused: ['import { x } from "../files/folder.ts";'],
+    refused: ['import { x } from "../files/walk.ts";'],
     allowed: ['import { x } from "../protocol/records/command_id.ts";'],
   },
   {

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import type { Socket } from "node:net";
-import { isFromInternet } from "../../../lib/web/auth/client_network.ts";
+import { isFromInternet } from "../../../lib/web/auth/authorization.ts";
 
 const cases: [string, Record<string, string>, boolean][] = [
   ["127.0.0.1", {}, false],

@@ -1,6 +1,6 @@
 /** Answers the requests about deploys: lists them, and makes one live again. */
 import { counted } from "../../../files/access/reader_effects.ts";
-import type { MayUse } from "../../../files/admin.ts";
+import { assertMayUse, type MayUse } from "../../../files/admin.ts";
 import type { Files, Refused } from "../../../files/backend.ts";
 import { lineForKey } from "../../../files/history/key_undo.ts";
 import type { KeyRights } from "../../../files/key_rights.ts";
@@ -77,7 +77,10 @@ export class DeployAnswers {
       if (mayUse !== undefined) {
         // The other server checks no passwords.
         const { put, deleted } = await standIn.rollBack({ id, dryRun: true });
-        await assertMayUse([...put.names, ...deleted.names, folder + headersName], { mayUse, id });
+        await assertMayUse([...put.names, ...deleted.names, folder + headersName], {
+          mayUse,
+          command: `publish ${id}`,
+        });
       }
       const relayed = await standIn.rollBack({ id, ...optional("dryRun", dryRun), ...optional("keyFrom", keyFrom) });
       // The verdict of another server is that for the owner.
@@ -91,7 +94,7 @@ export class DeployAnswers {
     if ("status" in steps) throw errorOf(steps);
     const denied = steps.find(({ item }) => key?.mayWrite(item) === false);
     if (key && denied) throw new ResourceError(403, key.refuse("change all files of this deploy").detail);
-    await assertMayUse(steps.map(({ item }) => item), { mayUse, id });
+    await assertMayUse(steps.map(({ item }) => item), { mayUse, command: `publish ${id}` });
     const { put = [], deleted = [] } = Object.groupBy(steps, ({ to }) => to ? "put" : "deleted");
     const namesOf = (some: typeof steps) => counted(some.map(({ item }) => item), namesBytesMax);
     const lines = steps.map(lineOfStep);
@@ -111,16 +114,6 @@ export class DeployAnswers {
     if (done.status === 412) throw new ResourceError(409, "Somebody has changed the site at this moment; try again");
     if (done.status !== 200) throw errorOf(done);
     return { ...planned, ...optional("copies", done.copies), ...optional("stamp", done.stamp) };
-  }
-}
-
-async function assertMayUse(
-  names: readonly string[],
-  { mayUse, id }: { readonly mayUse: MayUse | undefined; readonly id: string },
-): Promise<void> {
-  for (const name of mayUse === undefined ? [] : names) {
-    if (await mayUse?.(name)) continue;
-    throw new ResourceError(403, `Some of the files have passwords, so do this in a terminal: "ring publish ${id}"`);
   }
 }
 

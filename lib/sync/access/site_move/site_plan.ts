@@ -10,7 +10,7 @@
  *    folder that was the site until `ring site --off`.
  * 4. The plan then works out the readers of each file in a published folder, and compares them with those of today.
  */
-import { guardAmong, usersOf } from "../../../files/access/site_rules.ts";
+import { guardAmong, usersOf } from "../../../files/access/guards.ts";
 import { redirectsName } from "../../../files/site/redirects.ts";
 import type { SiteHeaders } from "../../../files/site/site_headers.ts";
 import { lineOfRecord, listedFilesMax } from "../../../protocol/change_list.ts";

@@ -1,5 +1,5 @@
 /** Plans `ring site --off`. Marks count again afterwards, so they have to say what the site folder has said. */
-import { guardAmong } from "../../../files/access/site_rules.ts";
+import { guardAmong } from "../../../files/access/guards.ts";
 import { isClosing, markerLine } from "../../../protocol/internal_files/marker.ts";
 import { isPublished, siteNameOf } from "../../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
