@@ -2,6 +2,7 @@
  * DER, the binary encoding of certificates and of requests for them (ITU-T X.690). Only the types that
  * `certificate.ts` needs.
  */
+import { Buffer } from "node:buffer";
 
 /** An ordered list of values. */
 export function sequence(...values: readonly Uint8Array[]): Uint8Array {
@@ -85,16 +86,9 @@ export function pem(label: string, der: Uint8Array): string {
 }
 
 function encode(tag: number, ...values: readonly Uint8Array[]): Uint8Array {
-  const size = values.reduce((size, value) => size + value.length, 0);
-  const length = size < 0x80 ? [size] : withCount(bytesOf(size));
-  const encoded = new Uint8Array(1 + length.length + size);
-  encoded.set([tag, ...length]);
-  let offset = 1 + length.length;
-  for (const value of values) {
-    encoded.set(value, offset);
-    offset += value.length;
-  }
-  return encoded;
+  const content = Buffer.concat(values);
+  const length = content.length < 0x80 ? [content.length] : withCount(bytesOf(content.length));
+  return Uint8Array.from([tag, ...length, ...content]);
 }
 
 function withCount(bytes: readonly number[]): number[] {

@@ -35,3 +35,10 @@ export function within<Result>(ms: number, work: Promise<Result>): Promise<Resul
   const timer = setTimeout(() => resolve(undefined), ms);
   return Promise.race([work, late]).finally(() => clearTimeout(timer));
 }
+
+/** A signal that aborts after `ms` milliseconds. Unlike `AbortSignal.timeout`, it leaves no timer when it is disposed of. */
+export function abortAfter(ms: number): Disposable & { readonly signal: AbortSignal } {
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(), ms);
+  return { signal: timeout.signal, [Symbol.dispose]: () => clearTimeout(timer) };
+}

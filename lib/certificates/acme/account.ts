@@ -67,9 +67,10 @@ export interface AccountOptions {
 
 /** An account at a certificate authority. */
 export class Account implements Disposable {
+  /** The URLs of the authority. */
+  readonly directory: Directory;
   readonly #options: AccountOptions;
   readonly #client: Deno.HttpClient;
-  readonly #directory: Directory;
   #nonce: string | undefined;
   /** The account's URL, once it is known. */
   #id: string | undefined;
@@ -77,7 +78,7 @@ export class Account implements Disposable {
   private constructor(options: AccountOptions, client: Deno.HttpClient, directory: Directory) {
     this.#options = options;
     this.#client = client;
-    this.#directory = directory;
+    this.directory = directory;
   }
 
   /**
@@ -90,7 +91,7 @@ export class Account implements Disposable {
     const client = Deno.createHttpClient(authority === undefined ? {} : { caCerts: [authority] });
     try {
       const account = new Account(options, client, await fetchDirectory(client, options));
-      const { location } = await account.post(account.#directory.newAccount, {
+      const { location } = await account.post(account.directory.newAccount, {
         termsOfServiceAgreed: true,
         ...(contact === undefined ? {} : { contact: [contact] }),
       });
@@ -100,11 +101,6 @@ export class Account implements Disposable {
       client.close();
       throw error;
     }
-  }
-
-  /** The URLs of the authority. */
-  get directory(): Directory {
-    return this.#directory;
   }
 
   /**
@@ -130,16 +126,12 @@ export class Account implements Disposable {
   async #post(url: string, content: unknown): Promise<Answer> {
     const { signal } = this.#options;
     for (let count = 1;; count++) {
-      this.#nonce ??= (await request(this.#client, this.#directory.newNonce, { method: "HEAD", signal })).nonce;
+      this.#nonce ??= (await request(this.#client, this.directory.newNonce, { method: "HEAD", signal })).nonce;
       const body = this.#sign(url, content);
       this.#nonce = undefined;
       const headers = { "Content-Type": "application/jose+json" };
-      const answer = await request(
-        this.#client,
-        url,
-        { method: "POST", body, headers, signal },
-        { isNonceRefused: count < triesMax },
-      );
+      const init = { method: "POST", body, headers, signal };
+      const answer = await request(this.#client, url, init, { isNonceRefused: count < triesMax });
       this.#nonce = answer.nonce;
       if (!answer.isNonceRefused) return answer;
     }
@@ -209,12 +201,8 @@ export async function fetchDirectory(
 
 /** Parses the JSON object in a response from `url`. */
 export function readObject(text: string, url: string): Readonly<Record<string, unknown>> {
-  try {
-    const value: unknown = JSON.parse(text);
-    if (typeof value === "object" && value !== null) return { ...value };
-  } catch {
-    // Falls through to the error below.
-  }
+  const value = parseObject(text);
+  if (value !== undefined) return { ...value };
   throw new AcmeError(`The response from ${url} is not a JSON object`);
 }
 
@@ -245,7 +233,7 @@ export async function request(
   const nonce = response.headers.get("Replay-Nonce") ?? undefined;
   const location = response.headers.get("Location") ?? url;
   if (response.ok) return { location, text, retryAfterMs, nonce, isNonceRefused: false };
-  const problem = parseProblem(text);
+  const problem: AcmeProblem | undefined = parseObject(text);
   if (mayBeRefused && problem?.type === `${errorPrefix}badNonce` && nonce !== undefined) {
     return { location, text, retryAfterMs, nonce, isNonceRefused: true };
   }
@@ -283,7 +271,7 @@ export interface AcmeProblem {
 /** The beginning of the types of these errors. */
 export const errorPrefix = "urn:ietf:params:acme:error:";
 
-function parseProblem(text: string): AcmeProblem | undefined {
+function parseObject(text: string): object | undefined {
   const value: unknown = ignoring([SyntaxError], () => JSON.parse(text));
   return typeof value === "object" && value !== null ? value : undefined;
 }

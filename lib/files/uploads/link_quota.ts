@@ -16,6 +16,7 @@ import { keyFileOf } from "../../protocol/internal_files/access_key.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { isInternalFile } from "../../protocol/records/name.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
+import { Queues } from "../../runtime/queues.ts";
 import { findLink } from "../access/guest_marks.ts";
 import { type Key, type Limit, untilOf } from "../access/key.ts";
 import type { ClientFile } from "../client_file.ts";
@@ -53,24 +54,14 @@ interface StoredClaim {
 
 /** The limits of all links, as one server enforces them. */
 export class LinkQuota {
+  /** In the queue of a folder, no task sees a file together with its claim. */
+  readonly queues = new Queues();
   readonly #backend: Files;
-  /** The end of the last task in each queue. */
-  readonly #turns = new Map<string, Promise<unknown>>();
   /** The claims that the last count has read, by the hashes of their files. */
   #known: ReadonlyMap<string | undefined, Claim> = new Map();
 
   constructor(backend: Files) {
     this.#backend = backend;
-  }
-
-  /** Runs the tasks of one queue one after the other. In that of a folder, none sees a file together with its claim. */
-  async inTurn<Result>(queue: string, task: () => Promise<Result>): Promise<Result> {
-    const result = (this.#turns.get(queue) ?? Promise.resolve()).then(task);
-    const end = Promise.allSettled([result]);
-    this.#turns.set(queue, end);
-    await end;
-    if (this.#turns.get(queue) === end) this.#turns.delete(queue);
-    return result;
   }
 
   /**
@@ -94,10 +85,8 @@ export class LinkQuota {
     act: () => Promise<Result>,
   ): Promise<Result> {
     for (let tries = 1; tries <= triesMax; tries++) {
-      const done = await this.inTurn(
-        limit.folder,
-        async () => await this.#tryClaim(claim, limit) ? { result: await act() } : undefined,
-      );
+      const attempt = async () => await this.#tryClaim(claim, limit) ? { result: await act() } : undefined;
+      const done = await this.queues.run(limit.folder, attempt);
       if (done !== undefined) return done.result;
       await this.check(limit, claim.value.size);
       await delay(Math.random() * pauseMsMax);
@@ -150,7 +139,7 @@ export class LinkQuota {
       isInternalFile(name) || !key.mayWrite(name) ? 0 : (size ?? source?.size ?? 0) - (files.look(name)?.size ?? 0);
     // One at a time: a file could be moved away between the count and the write that replaces it.
     const change = <Result>(lines: readonly FileChange[], write: () => Promise<Result>) =>
-      this.inTurn(`/${limit.folder}`, () => {
+      this.queues.run(`/${limit.folder}`, () => {
         const size = lines.reduce((sum, line) => sum + growthBy(line), 0);
         return this.spend({ key, size }, write);
       });

@@ -13,7 +13,7 @@ import type { Condition, SiteLook } from "../../protocol/requests.ts";
 import { connectTcp } from "../../protocol/wire/opening.ts";
 import { type HostAndPort, isHidden, parseAddress } from "../../ring/address.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
-import { type Clock, systemClock } from "../../runtime/clock.ts";
+import { abortAfter, type Clock, systemClock } from "../../runtime/clock.ts";
 import { logger } from "../../runtime/log.ts";
 import { hashOf } from "../../status/found_problem.ts";
 import { idOfClosedPort } from "../../status/site_problems.ts";
@@ -170,8 +170,7 @@ export class SiteLooks implements Job {
 /** Whether a running program listens at a port. */
 async function answers(target: HostAndPort, stop: AbortSignal): Promise<boolean> {
   using held = new DisposableStack();
-  const timeout = new AbortController();
-  held.adopt(setTimeout(() => timeout.abort(), answerMsMax), clearTimeout);
+  using timeout = abortAfter(answerMsMax);
   const signal = AbortSignal.any([stop, timeout.signal]);
   try {
     const conn = held.use(await connectTcp({ ...target, signal }));
