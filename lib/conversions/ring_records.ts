@@ -26,8 +26,7 @@ const pageRecords = 1000;
 /** Reads the files in this server's store below a prefix, page by page. */
 export type ReadPages = (prefix: string) => AsyncIterable<readonly FileRecord[]>;
 
-/** Dependencies of {@linkcode RecordConversions}. */
-export interface RecordConversionsOptions {
+interface RecordConversionsOptions {
   readonly backend: Files & { readonly server: { readonly isReady: boolean } };
   readonly objects: Pick<ObjectIndex, "note">;
   readonly driver: Pick<Driver, "read">;

@@ -130,8 +130,7 @@ export class Jobs {
   }
 }
 
-/** Settings of {@linkcode Jobs}. */
-export interface JobsOptions {
+interface JobsOptions {
   readonly clock?: Pick<Clock, "now" | "every">;
   /** How often the jobs are asked, in milliseconds; a second if absent. */
   readonly lookMs?: number | undefined;

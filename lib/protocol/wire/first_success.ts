@@ -8,8 +8,7 @@ export interface Attempt<Result> {
   readonly headStartMs: number;
 }
 
-/** Options of {@linkcode firstSuccess}. */
-export interface FirstSuccessOptions<Result> {
+interface FirstSuccessOptions<Result> {
   /** Closes the result of an attempt that has succeeded too late. */
   readonly discard: (result: Result) => void;
   /** Whether an error ends all attempts. */

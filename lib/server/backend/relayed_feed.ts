@@ -28,7 +28,6 @@ const log = logger("fetch");
 
 type WatchRequest = Extract<ClientRequest, { type: "WATCH" }>;
 
-/** Dependencies of {@linkcode RelayedFeed}. */
 interface RelayedFeedOptions {
   readonly driver: Driver;
   readonly activity: Activity;

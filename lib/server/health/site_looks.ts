@@ -31,8 +31,7 @@ const secondLookMs = 5000;
 
 const log = logger("server");
 
-/** Dependencies and settings of {@linkcode SiteLooks}. */
-export interface SiteLooksOptions {
+interface SiteLooksOptions {
   readonly self: MemberId;
   readonly site: Condition["site"];
   readonly members: () => readonly Member[];

@@ -80,8 +80,7 @@ export function readGateNote(folder: string): GateNote | undefined {
   return { since, tooOld: new Map(Object.entries(tooOld).map(([id, version]) => [id, String(version)])) };
 }
 
-/** Dependencies and settings of {@linkcode Gate}. */
-export interface GateOptions {
+interface GateOptions {
   readonly self: MemberId;
   /** The data folder, if the server has one. */
   readonly folder: string | undefined;

@@ -26,8 +26,7 @@ const lookMs = 250;
 /** The pause before the answer to a further request, in milliseconds. After three times as long, a new wait begins. */
 const repeatMs = 1000;
 
-/** Dependencies of {@linkcode OnlyCopies}. */
-export interface OnlyCopiesOptions {
+interface OnlyCopiesOptions {
   readonly backend: { status(): StatusAnswer };
   readonly members: Pick<MemberList, "others">;
   readonly dialler: Pick<Dialler, "ask">;

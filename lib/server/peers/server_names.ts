@@ -25,8 +25,7 @@ import type { MemberList } from "./member_list.ts";
 
 const log = logger("server");
 
-/** Dependencies and settings of {@linkcode ServerNames}. */
-export interface ServerNamesOptions {
+interface ServerNamesOptions {
   readonly self: MemberId;
   /** The name of this server. Without one, it shows no names. */
   readonly name: string | undefined;

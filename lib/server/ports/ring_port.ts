@@ -51,8 +51,7 @@ const hostsMax = 1000;
 const log = logger("server");
 const shortageLog = limitedLogger("server");
 
-/** Dependencies and settings of {@linkcode RingPort}. */
-export interface RingPortOptions {
+interface RingPortOptions {
   readonly listener: Deno.TcpListener;
   readonly admission: Admission;
   /** How to encrypt new connections; `undefined` if they are not encrypted. */

@@ -30,7 +30,6 @@ const wakeMs = 100;
 /** The shortest pause between two saves of the notes, in milliseconds. */
 const saveMs = 10_000;
 
-/** Dependencies of {@linkcode LargerServer}. */
 interface LargerServerOptions {
   readonly store: Store;
   readonly driver: Pick<Driver, "members" | "read" | "space">;

@@ -21,8 +21,7 @@ export interface UncheckedBody {
 /** A body cannot be read now, and that says nothing about its file: it was removed, or too many files are open. */
 export class BodyUnavailableError extends BodyDamagedError {}
 
-/** Options of {@linkcode CheckedReader}. */
-export interface CheckedReaderOptions {
+interface CheckedReaderOptions {
   readonly sha256: string;
   /** Without them, only a read of the whole body is checked: by its hash, before the last chunk. */
   readonly checksums: Checksums | undefined;

@@ -72,8 +72,7 @@ of each server's data folder, for example <code>ring-data/4043/secret</code>.</p
   );
 }
 
-/** Settings of {@linkcode privatePage}. */
-export interface PrivatePageOptions {
+interface PrivatePageOptions {
   /** The address of the file at the page's origin. */
   readonly href: string;
   /** The path of the file on the site, without the first slash. */

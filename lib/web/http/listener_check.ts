@@ -36,8 +36,7 @@ const spareFilesMin = 16;
 
 const log = limitedLogger("http");
 
-/** Dependencies and settings of {@linkcode ListenerCheck}. */
-export interface ListenerCheckOptions {
+interface ListenerCheckOptions {
   readonly server: Server;
   /** Whether the server refuses connections because it has too many. */
   readonly isFull: () => boolean;

@@ -98,8 +98,7 @@ interface Arrival {
   isAwaited: boolean;
 }
 
-/** Dependencies and settings of {@linkcode BodyTransfers}. */
-export interface BodyTransfersOptions {
+interface BodyTransfersOptions {
   readonly self: MemberId;
   /** Identifies this run of the server's process. */
   readonly boot: string;
