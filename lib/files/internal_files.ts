@@ -8,7 +8,7 @@ import { closing } from "../runtime/closing.ts";
 import type { BodyReader } from "../storage/store.ts";
 import type { ClientFile } from "./client_file.ts";
 import { notWritten, writeIfUnchanged } from "./conditional_write.ts";
-import { receiveFile, sourceOf } from "./file_request.ts";
+import { receiveBytes } from "./file_request.ts";
 import type { Files } from "./backend.ts";
 import { findFile } from "./find_file.ts";
 import { ResourceError } from "./problem.ts";
@@ -57,8 +57,7 @@ export class InternalFiles {
 
   /** Stores a file. With `replaces`, only in place of the file with that stamp, or of none if that is empty. */
   async put(name: string, { text = "", ...condition }: { text?: string; replaces?: Stamp } = {}): Promise<void> {
-    const body = new TextEncoder().encode(text);
-    const ask = await receiveFile(this.#backend, { name, size: body.length }, sourceOf(body));
+    const ask = await receiveBytes(this.#backend, name, new TextEncoder().encode(text));
     const { answer } = await this.#backend.request({ ...ask, ...condition });
     if (answer.status >= 300) throw new ResourceError(answer.status, answer.error ?? notWritten);
   }
@@ -74,8 +73,7 @@ export class InternalFiles {
         const after = change(before);
         if (after === before) return { result: "unchanged" };
         if (after === undefined) return { ask: { type: "DELETE", item: name, replaces } };
-        const body = new TextEncoder().encode(after);
-        return { ask: { ...await receiveFile(this.#backend, { name, size: body.length }, sourceOf(body)), replaces } };
+        return { ask: { ...await receiveBytes(this.#backend, name, new TextEncoder().encode(after)), replaces } };
       },
     });
     if (written === undefined) {

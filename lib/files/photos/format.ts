@@ -1,5 +1,6 @@
 /** Formats of photos and videos. The first bytes of a file decide, as its name and its type may be wrong. */
-import type { BodyRange, BodyReader } from "../../storage/store.ts";
+import { readRange } from "../../storage/body.ts";
+import type { BodyReader } from "../../storage/store.ts";
 
 /** A format. `film` is MP4 or QuickTime, and `other` is a photo or a video that this program cannot read. */
 export type Format = "jpeg" | "png" | "webp" | "gif" | "heic" | "avif" | "film" | "other";
@@ -43,18 +44,6 @@ export function isAnimated(start: Uint8Array): boolean {
 /** A few bytes as a text, with one letter for each byte. */
 export function lettersOf(bytes: Uint8Array): string {
   return String.fromCharCode(...bytes);
-}
-
-/** Reads a part of a body into memory. The part ends early at the end of the body. */
-export async function readRange(body: BodyReader, range: BodyRange): Promise<Uint8Array<ArrayBuffer>> {
-  const [start, end] = [Math.min(range.start, body.size), Math.min(range.end, body.size)];
-  const bytes = new Uint8Array(end - start);
-  let filled = 0;
-  for await (const chunk of start < end ? body.chunks({ start, end }, { isLent: true }) : []) {
-    bytes.set(chunk, filled);
-    filled += chunk.length;
-  }
-  return bytes;
 }
 
 /** How much a {@linkcode Window} reads at once, in bytes. */

@@ -5,12 +5,13 @@
  * stay right. Other files may have a position, too: a document, an archive or the subtitles of a drone. The link says
  * whether they are sent or refused.
  */
+import { readRange } from "../../storage/body.ts";
 import type { GpsRemoval } from "../access/key.ts";
 import type { Problem } from "../problem.ts";
 import { withoutGps } from "../../protocol/exif.ts";
 import type { BodyRange, BodyReader, ChunkOptions } from "../../storage/store.ts";
 import { partsOfBoxes, partsOfVideoHeader, UnknownLayout } from "./boxes.ts";
-import { type Format, formatOf, lettersOf, readRange, signatureBytes, Window } from "./format.ts";
+import { type Format, formatOf, lettersOf, signatureBytes, Window } from "./format.ts";
 import { type Part, partsOfJpeg, partsOfPng, partsOfWebp } from "./metadata.ts";
 
 /** The refusal of a file whose GPS position cannot be left out. */

@@ -14,6 +14,7 @@
  * Source: ISO/IEC 23008-12.
  */
 import { viewOf } from "../../protocol/exif.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { lettersOf } from "./format.ts";
 
 /** The least shorter edge of a preview, in pixels. Those of iPhones have this. */
@@ -34,14 +35,9 @@ interface Box {
 
 /** Returns a copy of a HEIC file in which the preview is the main picture; `undefined` if it has none that counts. */
 export function withPreviewAsPhoto(file: Uint8Array): Uint8Array<ArrayBuffer> | undefined {
-  try {
-    const copy = file.slice();
-    return promotePreview(copy) ? copy : undefined;
-  } catch (error) {
-    // `DataView` throws this if a box is shorter than its content says.
-    if (error instanceof RangeError) return undefined;
-    throw error;
-  }
+  const copy = file.slice();
+  // `DataView` throws this if a box is shorter than its content says.
+  return ignoring([RangeError], () => promotePreview(copy)) ? copy : undefined;
 }
 
 function promotePreview(file: Uint8Array): boolean {

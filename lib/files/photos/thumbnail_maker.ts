@@ -9,9 +9,10 @@ import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
 import { fullBuildText, isGranted, isPlainBuild } from "../../runtime/permissions.ts";
 import { logger } from "../../runtime/log.ts";
+import { readRange } from "../../storage/body.ts";
 import type { BodyReader, ThumbnailSize } from "../../storage/store.ts";
 import { StatusError } from "../problem.ts";
-import { animationBytes, formatOf, isAnimated, readRange } from "./format.ts";
+import { animationBytes, formatOf, isAnimated } from "./format.ts";
 import { builtFiles } from "./thumbnail_program.ts";
 import type { Drawing, Drawn } from "./thumbnail_worker.ts";
 

@@ -12,11 +12,12 @@
  *
  * `thumbnail_maker.ts` keeps the work away from the server's thread, and bounds its time and memory.
  */
+import { BoundedMap } from "../../runtime/bounded_map.ts";
 import type { ClientFile } from "../client_file.ts";
 import { ByteCache } from "../byte_cache.ts";
 import type { Files } from "../backend.ts";
 import type { ThumbnailSize, ThumbnailStore } from "../../storage/store.ts";
-import { ContentFacts, contentKeyOf, withContent } from "./open_file.ts";
+import { contentKeyOf, withContent } from "./open_file.ts";
 import { ThumbnailMaker } from "./thumbnail_maker.ts";
 
 /** The memory for thumbnails that are not stored on the disk, such as those of photos in a bucket, in bytes. */
@@ -33,7 +34,7 @@ export class Thumbnails {
   readonly #maker = new ThumbnailMaker();
   readonly #memory = new ByteCache<Uint8Array>(memoryBytesMax);
   /** When each thumbnail has failed. */
-  readonly #failed = new ContentFacts<number>(failedMax);
+  readonly #failed = new BoundedMap<string, number>(failedMax);
   readonly #making = new Map<string, Promise<Uint8Array | undefined>>();
 
   constructor(backend: Files, disk: ThumbnailStore | undefined) {

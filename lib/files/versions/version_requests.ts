@@ -8,7 +8,7 @@ import { takeSmall } from "../../storage/body.ts";
 import type { Answered } from "../../storage/store.ts";
 import { purgedBefore } from "../../storage/versions/version_rules.ts";
 import type { Files, Refusal } from "../backend.ts";
-import { nameForms, receiveFile, sourceOf } from "../file_request.ts";
+import { nameForms, receiveBytes } from "../file_request.ts";
 import { isDue, isMissing } from "../missing.ts";
 import type { Problem } from "../problem.ts";
 import { factsToRestore } from "./past_steps.ts";
@@ -127,9 +127,7 @@ export async function markPurged(
   const facts = before === undefined ? {} : { more: withFacts(undefined, { purgesBefore: before, keepsContent }) };
   let answer: FileAnswer = { type: "PUT", item, status: 200 };
   for (const form of nameForms(item)) {
-    const mark = { name: purgedFolder + form, size: 0 };
-    const put = await receiveFile(backend, mark, sourceOf(new Uint8Array(0)));
-    ({ answer } = await backend.request({ ...put, ...facts }));
+    ({ answer } = await backend.request({ ...await receiveBytes(backend, purgedFolder + form), ...facts }));
     if (answer.status >= 400) break;
   }
   return answer;
@@ -144,10 +142,8 @@ export function isPurgedSince(since: number, mark: Pick<FileRecord, "stamp" | "d
 }
 
 /**
- * Missed purges: a server that is catching up, or is full, may still have a version that the others have purged. So it
- * asks them for the mark of a purge before it sends a version.
- *
- * See `Past.refusePurged`.
+ * See `Past.refusePurged`. A server that is catching up, or is full, may still have a version that the others have
+ * purged. So it asks them for the mark of a purge before it sends a version.
  */
 export async function refusePurged(
   backend: Pick<Files, "knowsNewest" | "request">,

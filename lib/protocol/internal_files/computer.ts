@@ -16,7 +16,7 @@ import {
 import { readComputerName } from "../records/facts.ts";
 import { computersMax } from "../wire/computer_messages.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
-import { computerIn, keyNameOfComputer, Secret } from "../wire/secret.ts";
+import { computerIn, keyNameOfComputer, type Secret } from "../wire/secret.ts";
 
 /** The facts that a computer sends when it joins. */
 export interface Applicant {
@@ -88,9 +88,8 @@ export function isActive(computer: Computer | undefined): boolean {
 
 /** The password of the computer with this ID. It has the form of any key's. */
 export function computerPassword(secret: Secret, id: string): Secret {
-  const [first = "", ...others] = secret.all.map((one) => {
+  return secret.map((one) => {
     const digits = one.derive("ring computer", [id]).toBase64({ alphabet: "base64url", omitPadding: true });
     return `key.${keyNameOfComputer(id)}.${digits}`;
   });
-  return new Secret(first, others.map((other) => new Secret(other)));
 }

@@ -1,4 +1,5 @@
 /** Tries several ways to connect, each a little later than the one before, as in Happy Eyeballs (RFC 8305). */
+import { within } from "../../runtime/clock.ts";
 
 /** One way to connect. */
 export interface Attempt<Result> {
@@ -36,8 +37,8 @@ export async function firstSuccess<Result>(
       running.set(index, { abort, end });
       const isLast = index === attempts.length - 1;
       do {
-        const ends = [...running.values()].map(({ end }) => end);
-        const end = await (isLast ? Promise.race(ends) : within(headStartMs, ends));
+        const first = Promise.race([...running.values()].map(({ end }) => end));
+        const end = await (isLast ? first : within(headStartMs, first));
         if (end === undefined) break;
         running.delete(end.index);
         if ("result" in end) return end.result;
@@ -51,16 +52,5 @@ export async function firstSuccess<Result>(
       abort.abort();
       void end.then((end) => "result" in end && discard(end.result));
     }
-  }
-}
-
-/** The first result within this time, in milliseconds; `undefined` if there is none. */
-async function within<Value>(milliseconds: number, promises: readonly Promise<Value>[]): Promise<Value | undefined> {
-  const { promise, resolve } = Promise.withResolvers<undefined>();
-  const timer = setTimeout(() => resolve(undefined), milliseconds);
-  try {
-    return await Promise.race([...promises, promise]);
-  } finally {
-    clearTimeout(timer);
   }
 }

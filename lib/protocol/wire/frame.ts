@@ -19,6 +19,7 @@
  * The shape of the interface is that of h11 (https://h11.readthedocs.io).
  */
 import { assert } from "../../ring/assert.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { HttpAnswerError, IncompleteError, ProtocolError } from "./protocol_error.ts";
 
 /** The most bytes of JSON in one frame. */
@@ -317,12 +318,6 @@ function bodySize(value: JsonObject): number | undefined {
 
 /** Parses a JSON object. A missing text, or any other one, gives an object without fields. */
 export function parseFields(text: string | undefined): Readonly<Record<string, unknown>> {
-  if (text === undefined) return {};
-  try {
-    const value: unknown = JSON.parse(text);
-    return isJsonObject(value) ? value : {};
-  } catch (error) {
-    if (error instanceof SyntaxError) return {};
-    throw error;
-  }
+  const value: unknown = text && ignoring([SyntaxError], () => JSON.parse(text));
+  return isJsonObject(value) ? value : {};
 }

@@ -43,8 +43,7 @@ export function invitationEnd(until: number): number {
 
 /** Takes the place of the secret in the invitations of computers, so that they cannot pass for the owner's. */
 export function invitingForComputers(secret: Secret): Secret {
-  const [first = "", ...others] = secret.all.map((one) => one.prove("ring invitation of a computer", []));
-  return new Secret(first, others.map((other) => new Secret(other)));
+  return secret.map((one) => one.prove("ring invitation of a computer", []));
 }
 
 /** Whether a computer may have made the invitation with this end. */
@@ -134,8 +133,7 @@ function textOf(time: number): string {
 
 /** The key of all invitations that end at `end`. */
 export function invitationKey(secret: Secret, end: number): Secret {
-  const [first = "", ...others] = secret.all.map((one) => keyOf(one, end));
-  return new Secret(first, others.map((key) => new Secret(key)));
+  return secret.map((one) => keyOf(one, end));
 }
 
 /** The key of an invitation that ends at `end`, in hexadecimal digits. */

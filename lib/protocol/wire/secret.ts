@@ -126,6 +126,11 @@ export class Secret {
     return [this, ...this.#others];
   }
 
+  /** Derives another secret from each accepted one. `user` is the name of the key whose password that is. */
+  map(derive: (one: Secret) => string, user?: string): Secret {
+    return new Secret(derive(this), this.#others.map((other) => new Secret(derive(other))), user);
+  }
+
   /** The accepted secrets in groups that one handshake can try: that names at most one computer. */
   get byComputer(): readonly Secret[] {
     if (this.#others.every(({ computer }) => computer === this.computer)) return [this];

@@ -88,11 +88,7 @@ export class DueRecords extends DueSet {
   }
 }
 
-/**
- * The records that readers get: those on the disk, replaced by the due ones of both sets (`due_set.ts`).
- *
- * The due records of the site and of private files, as one set. `DueSet` describes the methods.
- */
+/** The due records of the site and of private files, as the one set that readers get. `DueSet` describes the methods. */
 export class KnownRecords {
   readonly #site: DueSet;
   readonly #private: DueSet;

@@ -1,6 +1,6 @@
 /** A permission that is damaged on all servers may have been private. So its place is closed, and the owner is told. */
 import type { Files } from "../../files/backend.ts";
-import { receiveFile, sourceOf } from "../../files/file_request.ts";
+import { receiveBytes } from "../../files/file_request.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { privateRingName } from "../../protocol/internal_files/privacy.ts";
 import { withFacts } from "../../protocol/records/facts.ts";
@@ -12,7 +12,7 @@ const log = logger("server");
 export async function closeLostPlace(backend: Files, name: string): Promise<void> {
   const place = name === privateRingName ? "/" : placeOf(name);
   if (!place?.endsWith("/")) return;
-  const put = await receiveFile(backend, { name, size: 0 }, sourceOf(new Uint8Array(0)));
+  const put = await receiveBytes(backend, name);
   const { answer } = await backend.request({ ...put, replaces: "", more: withFacts(undefined, { acl: "private" }) });
   log.warn(() =>
     answer.status < 300

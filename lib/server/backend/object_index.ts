@@ -6,7 +6,7 @@
  * and until after it was deleted. S3 ignores an entry without a file.
  */
 import type { Files } from "../../files/backend.ts";
-import { isAscii, nameForms, receiveFile, sourceOf } from "../../files/file_request.ts";
+import { isAscii, nameForms, receiveBytes } from "../../files/file_request.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import { indexNameOf, legacyNameOf, namesOf, type ObjectName, objectToIndex } from "../../protocol/s3/object_key.ts";
@@ -90,8 +90,7 @@ export class ObjectIndex {
 
   async #add(entry: string): Promise<boolean> {
     if (this.#look(entry) !== undefined || isLongerThan(entry, nameBytesMax)) return true;
-    const put = await receiveFile(this.#backend, { name: entry, size: 0 }, sourceOf(new Uint8Array(0)));
-    const { answer: { status, error } } = await this.#backend.request(put);
+    const { answer: { status, error } } = await this.#backend.request(await receiveBytes(this.#backend, entry));
     if (status < 300) return true;
     log.warn(() =>
       `Cannot record the S3 key of a file: ${error ?? status}. The file itself is not affected, but S3 may list it ` +

@@ -81,12 +81,11 @@ export class SpoolSpace {
 }
 
 /**
- * Spools the uploads that wait for a slot to the disk, if they share their connection.
+ * The body of one upload. If it waits for a slot, and shares its connection, its first bytes are read ahead into a
+ * temporary file.
  *
  * The streams of an HTTP/2 connection share one window for flow control. The unread bytes of waiting uploads would fill
  * it. The running uploads would then get no more bytes, and never give up their slots.
- *
- * The body of one upload, whose first bytes may be read ahead into a temporary file.
  */
 export class Spool implements AsyncDisposable {
   readonly #source: AsyncIterator<Uint8Array>;

@@ -13,9 +13,10 @@ import {
   parseAddress,
 } from "../../ring/address.ts";
 import { logger } from "../../runtime/log.ts";
-import { refuseHostWithoutPrompt, refuseWithoutPrompt } from "../../runtime/permissions.ts";
+import { refuseWithoutPrompt } from "../../runtime/permissions.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import type { Store } from "../../storage/store.ts";
+import { hasAddress } from "../../web/http/listener_check.ts";
 import { ServerError, type ServerOptions } from "../options.ts";
 
 /** The interfaces that lead to containers, virtual machines and tunnels, and not to the router. */
@@ -80,14 +81,7 @@ export function keepHiddenChoice(
  * Returns `ip` while this machine has that address, and otherwise the one that has taken its place, if there is one.
  */
 export function findOwnHost(ip: string): string {
-  try {
-    refuseHostWithoutPrompt(ip, 0);
-    Deno.listen({ hostname: ip, port: 0 }).close();
-    return ip;
-  } catch (error) {
-    // The start of the server reports other errors.
-    if (!(error instanceof Deno.errors.AddrNotAvailable)) return ip;
-  }
+  if (hasAddress(ip)) return ip;
   refuseWithoutPrompt({ name: "sys", kind: "networkInterfaces" });
   return successorOf(ip, Deno.networkInterfaces()) ?? ip;
 }

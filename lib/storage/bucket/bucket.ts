@@ -10,6 +10,7 @@
 import { hash } from "node:crypto";
 import { mountPartBytes, partBytesOf } from "../../protocol/internal_files/mount.ts";
 import { storedFieldNames } from "../../protocol/records/facts.ts";
+import type { ByteRange } from "../../protocol/requests.ts";
 import { encodeText } from "../../protocol/s3/aws_signature.ts";
 import { childElements } from "../../protocol/xml.ts";
 import { ignoring } from "../../runtime/errors.ts";
@@ -18,7 +19,6 @@ import type {
   BucketAddress,
   BucketLimits,
   BucketObject,
-  ByteRange,
   Credentials,
   Download,
   GetOptions,

@@ -1,4 +1,5 @@
 /** The addresses, objects and options of a bucket. */
+import type { ByteRange } from "../../protocol/requests.ts";
 
 /** The part of a store that belongs to a client. */
 export interface BucketAddress {
@@ -42,12 +43,6 @@ export interface BucketObject extends ObjectFields {
   readonly etag: string;
   /** When it was written, in milliseconds since 1970. After a write this is the time of the answer. */
   readonly modifiedMs: number;
-}
-
-/** A part of a body: the first byte, and the one after the last. */
-export interface ByteRange {
-  readonly start: number;
-  readonly end: number;
 }
 
 export interface GetOptions {

@@ -2,10 +2,10 @@
  * Uploads whose parts come from elsewhere, for example from a client through several servers. The store keeps
  * everything about them, so a server that knows the ID of an upload can go on with it.
  */
-import { childElements, escapeXml } from "../../protocol/xml.ts";
+import { childElements } from "../../protocol/xml.ts";
 import type { ObjectFields, WriteCondition } from "./bucket_types.ts";
 import { bodyOf, etagIn, fieldsOf, skip, type StoreClient } from "./store_client.ts";
-import { joinMs, storeMs } from "./upload.ts";
+import { joinMs, listOfParts, sendPart } from "./upload.ts";
 
 /** A part that the store has. */
 export interface StoredPart {
@@ -58,16 +58,8 @@ export class PartUploads {
     uploadId: string,
     { number, bytes }: { readonly number: number; readonly bytes: Uint8Array },
   ): Promise<string> {
-    return await this.#client.ask({
-      method: "PUT",
-      key: this.#key,
-      query: { partNumber: String(number), uploadId },
-      body: bodyOf(bytes),
-      answerMs: storeMs,
-    }, async (answer) => {
-      await skip(answer);
-      return etagIn(answer.headers.etag);
-    });
+    const query = { partNumber: String(number), uploadId };
+    return await sendPart(this.#client, { method: "PUT", key: this.#key, query, body: bodyOf(bytes) });
   }
 
   /** Lists up to 1,000 parts after a number. */
@@ -89,32 +81,15 @@ export class PartUploads {
     return { parts, isTruncated: fieldsOf(root).get("IsTruncated") === "true" };
   }
 
-  /**
-   * Joins parts to the object, and returns its ETag, if the store tells it.
-   */
+  /** Joins parts to the object, and returns its ETag, if the store tells it. */
   async complete(
     uploadId: string,
     parts: readonly Pick<StoredPart, "number" | "etag">[],
     condition: WriteCondition = {},
   ): Promise<string> {
-    const listed = parts.map(({ number, etag }) =>
-      `<Part><PartNumber>${number}</PartNumber><ETag>"${escapeXml(etag)}"</ETag></Part>`
-    );
-    const text = `<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${
-      listed.join("")
-    }</CompleteMultipartUpload>`;
-    const root = await this.#options.writeIf(
-      condition,
-      (headers) =>
-        this.#client.askXml({
-          method: "POST",
-          key: this.#key,
-          query: { uploadId },
-          headers,
-          body: bodyOf(new TextEncoder().encode(text)),
-          answerMs: joinMs,
-        }),
-    );
+    const body = listOfParts(parts);
+    const call = { method: "POST", key: this.#key, query: { uploadId }, body, answerMs: joinMs } as const;
+    const root = await this.#options.writeIf(condition, (headers) => this.#client.askXml({ ...call, headers }));
     return etagIn(fieldsOf(root).get("ETag"));
   }
 

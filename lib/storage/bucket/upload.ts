@@ -63,12 +63,7 @@ export class Upload {
 
   /** Sends the next part. Returns when there is space for another. */
   async send(body: Body): Promise<void> {
-    await this.#add((call) =>
-      this.#client.ask({ ...call, body, answerMs: storeMs }, async (answer) => {
-        await skip(answer);
-        return etagIn(answer.headers.etag);
-      })
-    );
+    await this.#add((call) => sendPart(this.#client, { ...call, body }));
   }
 
   /** Lets the store copy the next part from another object. */
@@ -102,12 +97,6 @@ export class Upload {
     isWritten: (etag: string) => Promise<boolean>,
   ): Promise<string> {
     const etags = await Promise.all(this.#sent);
-    const parts = etags.map((etag, index) =>
-      `<Part><PartNumber>${index + 1}</PartNumber><ETag>"${escapeXml(etag)}"</ETag></Part>`
-    );
-    const body = `<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">${
-      parts.join("")
-    }</CompleteMultipartUpload>`;
     const joined = hash("md5", Buffer.from(etags.join(""), "hex"), "hex");
     const expected = `${joined}-${etags.length}`;
     return await this.#client.ask({
@@ -115,7 +104,7 @@ export class Upload {
       method: "POST",
       query: { uploadId: this.#id },
       headers,
-      body: bodyOf(Buffer.from(body)),
+      body: listOfParts(etags.map((etag, index) => ({ number: index + 1, etag }))),
       answerMs: joinMs,
       findWritten: async () => await isWritten(expected) ? expected : undefined,
     }, async (answer) => {
@@ -138,6 +127,23 @@ export class Upload {
       if (!(error instanceof BucketError)) throw error;
     }
   }
+}
+
+/** Sends the body of a call as a part, and returns its ETag. */
+export function sendPart(client: StoreClient, call: Call<string>): Promise<string> {
+  return client.ask({ ...call, answerMs: storeMs }, async (answer) => {
+    await skip(answer);
+    return etagIn(answer.headers.etag);
+  });
+}
+
+/** The body of the request that joins parts. */
+export function listOfParts(parts: readonly { readonly number: number; readonly etag: string }[]): Body {
+  const listed = parts.map(({ number, etag }) =>
+    `<Part><PartNumber>${number}</PartNumber><ETag>"${escapeXml(etag)}"</ETag></Part>`
+  );
+  const start = '<CompleteMultipartUpload xmlns="http://s3.amazonaws.com/doc/2006-03-01/">';
+  return bodyOf(Buffer.from(`${start}${listed.join("")}</CompleteMultipartUpload>`));
 }
 
 /**

@@ -25,7 +25,7 @@ import { listOrEmpty } from "../../files/walk.ts";
 import { isActive } from "../../protocol/internal_files/computer.ts";
 import { exists } from "../../ring/file_record.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
-import { receiveFile, sourceOf } from "../../files/file_request.ts";
+import { receiveBytes } from "../../files/file_request.ts";
 import { type Problem, StatusError } from "../../files/problem.ts";
 import { logger } from "../../runtime/log.ts";
 import {
@@ -412,7 +412,7 @@ export class Logins {
   async #create(name: string, body: Uint8Array): Promise<number> {
     const refusal = this.#backend.putRefusal(name, body.length);
     if (refusal !== undefined) return refusal.status;
-    const ask = await receiveFile(this.#backend, { name, size: body.length }, sourceOf(body));
+    const ask = await receiveBytes(this.#backend, name, body);
     return (await this.#backend.request({ ...ask, replaces: "" })).answer.status;
   }
 }

@@ -10,11 +10,10 @@ import type { ClientFile } from "../../files/client_file.ts";
 import { triesMax } from "../../files/conditional_write.ts";
 import { ResourceError } from "../../files/problem.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
-import { nameError } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { contentOf, type Copying } from "./folder_copy.ts";
-import { assertChanged, type Resources } from "./resources.ts";
+import { assertChanged, assertName, type Resources } from "./resources.ts";
 
 /**
  * Copies or moves a file. If it is replaced meanwhile, takes the newer version, unless `check` throws for that. Returns
@@ -75,8 +74,7 @@ export async function listChanges(
   }];
   if (properties !== undefined) {
     const name = internalNames.properties + to;
-    const error = nameError(name);
-    if (error !== undefined) throw new ResourceError(403, error);
+    assertName(name);
     files.push({ name, ...contentOf(properties, name) });
   } else if (replaced !== undefined) files.push(deletionOf(replaced));
   if (!isMove) return files;

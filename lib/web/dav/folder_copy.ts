@@ -14,12 +14,20 @@ import { searchedForms } from "../../files/file_request.ts";
 import { ResourceError } from "../../files/problem.ts";
 import { internalNames, kindOf } from "../../protocol/internal_files/names.ts";
 import { commandId } from "../../protocol/records/command_id.ts";
-import { isHeadersFile, isInternalFile, nameError, quoteText } from "../../protocol/records/name.ts";
+import { isHeadersFile, isInternalFile, quoteText } from "../../protocol/records/name.ts";
 import { factsWithoutOrigin } from "../../protocol/records/origin.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
-import { assertChanged, ChangedError, deletionOf, inCommand, type Resources, typeOfCopy } from "./resources.ts";
+import {
+  assertChanged,
+  assertName,
+  ChangedError,
+  deletionOf,
+  inCommand,
+  type Resources,
+  typeOfCopy,
+} from "./resources.ts";
 
 /** How many changed files an error names. */
 const namedMax = 20;
@@ -146,8 +154,7 @@ export class FolderCopy {
       // A bucket keeps the form of Unicode in which a name was written.
       const forms = file.source?.etag === undefined ? [] : searchedForms(given);
       const name = forms.find((form) => there.has(form)) ?? given;
-      const error = nameError(name);
-      if (error !== undefined) throw new ResourceError(403, error);
+      assertName(name);
       const replaced = there.get(name);
       there.delete(name);
       if (replaced === undefined || this.#mayReplace(replaced)) {

@@ -1,5 +1,5 @@
 /** The list of moves in the body of a request, with which the web UI moves or judges many files at once. */
-import { nameForms } from "../../files/file_request.ts";
+import { storedForm } from "../../files/file_request.ts";
 import type { Problem } from "../../files/problem.ts";
 import { listOf, objectOf, textThat } from "../../protocol/field.ts";
 import { isInternalFile, nameError } from "../../protocol/records/name.ts";
@@ -24,7 +24,6 @@ const readMoves = listOf(objectOf({ from: readFileName, to: readFileName }, {}),
 
 /** Returns the moves, with names in the form in which they are stored, or why the body is invalid. */
 export async function readMoveList(request: WebRequest): Promise<readonly FileMove[] | Problem> {
-  const storedForm = (name: string) => nameForms(name)[0] ?? name;
   try {
     const moves = readMoves(JSON.parse(await readText(request, bodyBytesMax)), "moves");
     return moves.map(({ from, to }) => ({ from: storedForm(from), to: storedForm(to) }));

@@ -235,8 +235,8 @@ function lacksFiles(ip: string): boolean {
   }
 }
 
-/** Whether this machine has an IP address: only then can a socket be bound to it. */
-function hasAddress(ip: string): boolean {
+/** Whether this machine has an IP address: only then can a socket be bound to it. Other errors count as yes. */
+export function hasAddress(ip: string): boolean {
   try {
     refuseHostWithoutPrompt(ip, 0);
     Deno.listen({ hostname: ip, port: 0 }).close();

@@ -6,6 +6,7 @@ import type { Problem } from "../../files/problem.ts";
 import type { Requester } from "../../files/client_changes.ts";
 import { encodeReference, nameError } from "../../protocol/records/name.ts";
 import { shortenWhat } from "../../protocol/records/origin.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { joinText } from "../../runtime/joined_text.ts";
 
 /** The methods that files support. */
@@ -345,12 +346,7 @@ function pathOf(target: string): string | undefined {
 
 /** Decodes percent-encoded UTF-8; `undefined` if it is invalid. */
 function decode(path: string): string | undefined {
-  try {
-    return decodeURIComponent(path);
-  } catch (error) {
-    if (error instanceof URIError) return undefined;
-    throw error;
-  }
+  return ignoring([URIError], () => decodeURIComponent(path));
 }
 
 function invalid(detail: string): RequestTarget {

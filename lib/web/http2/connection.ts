@@ -186,11 +186,11 @@ export class Http2Connection implements ClientConnection {
 let isMuted = false;
 
 /**
- * Keeps a warning of Deno out of the log. The file of `deno compile` ignores `--unstable-no-legacy-abort`, so its
- * `Deno.serve` also aborts the signal of a request that has succeeded, and prints a warning about that. It does not
- * apply: by then, `completed` has told the stream that its reply was sent (`stream.ts`).
+ * Makes `console.warn` drop one warning of Deno, for the rest of the process.
  *
- * Makes `console.warn` drop this one warning, for the rest of the process.
+ * The file of `deno compile` ignores `--unstable-no-legacy-abort`, so its `Deno.serve` also aborts the signal of a
+ * request that has succeeded, and prints a warning about that. It does not apply: by then, `completed` has told the
+ * stream that its reply was sent (`stream.ts`).
  */
 export function muteAbortWarning(): void {
   if (isMuted) return;

@@ -2,10 +2,10 @@
 import { assert, assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { readFacts } from "../../../lib/files/photos/dates.ts";
-import { isAnimated, readRange } from "../../../lib/files/photos/format.ts";
+import { isAnimated } from "../../../lib/files/photos/format.ts";
 import { removeGps } from "../../../lib/files/photos/gps.ts";
 import { withoutGps } from "../../../lib/protocol/exif.ts";
-import { BytesReader } from "../../../lib/storage/body.ts";
+import { BytesReader, readRange } from "../../../lib/storage/body.ts";
 import { segment } from "../../page/exif.ts";
 import fc from "../../support/property.ts";
 import { box, film, filmWithTrack, heic, join, jpeg, png, taken, track, webp } from "./samples.ts";

@@ -6,7 +6,6 @@ import { parseServerCommand } from "../../../lib/cli/server/server_flags.ts";
 import { mergeSettings, parseSettings } from "../../../lib/cli/service/install_service.ts";
 import { guardAmong } from "../../../lib/files/access/guards.ts";
 import { readFacts } from "../../../lib/files/photos/dates.ts";
-import { readRange } from "../../../lib/files/photos/format.ts";
 import { removeGps } from "../../../lib/files/photos/gps.ts";
 import { withPreviewAsPhoto } from "../../../lib/files/photos/heic_preview.ts";
 import { Redirects } from "../../../lib/files/site/redirects.ts";
@@ -14,7 +13,7 @@ import { headersProblem, SiteHeaders } from "../../../lib/files/site/site_header
 import { decodeText } from "../../../lib/runtime/text.ts";
 import { readLastingFlags } from "../../../lib/server/start/lasting_flags.ts";
 import { Random } from "../../../lib/simulator/random.ts";
-import { BytesReader } from "../../../lib/storage/body.ts";
+import { BytesReader, readRange } from "../../../lib/storage/body.ts";
 import { Selection } from "../../../lib/sync/folder/selection.ts";
 import type { CampaignOptions } from "./campaign.ts";
 import { mutateBytes, mutateText, ruledPaths, validMedia, validTexts } from "./user_files.ts";
