@@ -1,6 +1,7 @@
 /** Lists of keys, compared with those of a simple implementation. */
 import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
+import { replaceMethod } from "../../server/double.ts";
 import { testWithNet } from "../../support/permission.ts";
 import type { HttpAnswer } from "../exchange.ts";
 import { clientOf, startS3Ring, textsIn } from "./s3_ring.ts";
@@ -103,4 +104,18 @@ testWithNet("a list has the ETag and the checksum of each object, whatever its m
   }
   const list = await s3("/b01?list-type=2");
   assertEquals([textsIn(list, "ETag"), textsIn(list, "ChecksumAlgorithm")], [tags, ["CRC32", "CRC32"]]);
+});
+
+testWithNet("a list does not parse the facts of each object", async () => {
+  await using ring = await startS3Ring();
+  const s3 = clientOf(ring);
+  await s3({ method: "PUT", target: "/b01" });
+  const count = 200;
+  for (let key = 0; key < count; key++) await s3({ method: "PUT", target: `/b01/${key}`, body: `${key}` });
+  let parsed = 0;
+  using _ = replaceMethod(JSON, "parse", (parse) => (text, reviver) => {
+    if (text.includes('"etag"')) parsed++;
+    return parse(text, reviver);
+  });
+  assertEquals([textsIn(await s3("/b01?list-type=2"), "ETag").length, parsed], [count, 0]);
 });
