@@ -14,10 +14,12 @@ const plain = /^[\w /:.,+="-]*$/;
 
 /** Writes an element with a text; nothing if there is none. */
 export function writeLeaf(name: string, text: string | number | boolean | undefined): string {
-  if (text === undefined) return "";
-  // A fast path: most texts are plain, and lists have thousands of them.
-  if (typeof text !== "string" || plain.test(text)) return `<${name}>${text}</${name}>`;
-  return `<${name}>${escapeXml(text)}</${name}>`;
+  return text === undefined ? "" : `<${name}>${escapeText(`${text}`)}</${name}>`;
+}
+
+/** Escapes a text, with a fast path: most texts are plain, and lists have thousands of them. */
+export function escapeText(text: string): string {
+  return plain.test(text) ? text : escapeXml(text);
 }
 
 /** Writes an element with others in it. */
