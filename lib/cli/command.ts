@@ -182,3 +182,14 @@ export function tableOf(
     groups: [...groups ?? [], ...listed].filter(({ flags }) => flags.length > 0),
   };
 }
+
+/** The flags of a command that may ask before it acts: whether to act without a question, or not at all. */
+export interface Caution {
+  readonly yes: boolean;
+  readonly dryRun: boolean;
+}
+
+/** Reads `--yes` and `--dry-run`. */
+export function readCaution(given: GivenFlags): Caution {
+  return { yes: given.has("yes"), dryRun: given.has("dry-run") };
+}

@@ -108,6 +108,12 @@ export function failureJson({ kind, message, exitCode }: Failure): Record<string
   return { kind, message, exitCode };
 }
 
+/** The result of a command that has run to its end, and has failed for this reason. */
+export function failedOutcome(json: Record<string, unknown>, message: string) {
+  const error = failureJson({ kind: "failed", message, exitCode: exitCode.failed });
+  return { exitCode: exitCode.failed, json: { ...json, error } };
+}
+
 /** Explains a permission that this program does not have, and how to get it. */
 function permissionText(refused: Error): string {
   const [, name = "a", target] =

@@ -33,11 +33,7 @@ export function painterFor(stream: { isTerminal(): boolean }): Painter {
  * @throws {LocalError} if stdout cannot be written to, for example because a disk is full.
  */
 export async function writeOutput(bytes: Uint8Array): Promise<void> {
-  try {
-    await writeAll(Deno.stdout, bytes);
-  } catch (cause) {
-    throw outputFailure(cause);
-  }
+  await writeAll(Deno.stdout, bytes).catch((cause) => Promise.reject(outputFailure(cause)));
 }
 
 /** Writes a text to stdout, such as the help. Throws as {@linkcode writeOutput} does. */

@@ -135,6 +135,10 @@ export class ProgressBar implements Progress {
     this.#drawn = false;
   }
 
+  [Symbol.dispose](): void {
+    this.clear();
+  }
+
   end(): void {
     this.clear();
     this.#enabled = false;

@@ -2,6 +2,8 @@
 import type { Hash } from "node:crypto";
 import type { PreviewFacts } from "../protocol/change_list.ts";
 import type {
+  DeletedRequest,
+  EmptyRequest,
   FileAnswer,
   InCommand,
   ListedFile,
@@ -150,3 +152,9 @@ export interface ReadPreview {
   readonly facts: PreviewFacts;
   readonly files: readonly ListedFile[];
 }
+
+/** The options of `RingClient.deleted`. */
+export type DeletedOptions = Omit<DeletedRequest, "type" | "after">;
+
+/** The options of `RingClient.emptyBin`. */
+export type EmptyOptions = Omit<EmptyRequest, "type" | "after">;

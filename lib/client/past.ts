@@ -2,7 +2,7 @@
 import { commandTime } from "../protocol/records/command_id.ts";
 import type { ClientAnswer, ClientRequest, LoggedCommand, PlanAnswer, PlannedStep } from "../protocol/requests.ts";
 import { logNamesMax } from "../protocol/wire/history_messages.ts";
-import { type FileRecord, tombstoneOf } from "../ring/file_record.ts";
+import type { FileRecord } from "../ring/file_record.ts";
 import type { Stamp } from "../ring/stamp.ts";
 import { refusal } from "./answer.ts";
 import { assertFewEnough } from "./files_limit.ts";
@@ -65,12 +65,6 @@ export async function* readLog(
   } while (before !== undefined && seen.size < limit);
 }
 
-/** See `RingClient.keptFrom`. */
-export async function readKeptFrom(pipeline: Pipeline): Promise<number> {
-  const answer = await pipeline.expect({ type: "LOG", limit: 1 });
-  return answer.keptFrom;
-}
-
 /** See `RingClient.versions`. */
 export async function* readVersions(
   pipeline: Pipeline,
@@ -82,13 +76,6 @@ export async function* readVersions(
     yield* answer.records;
     before = answer.next;
   } while (before !== undefined);
-}
-
-/** See `RingClient.newestVersion`. */
-export async function readNewestVersion(pipeline: Pipeline, name: string): Promise<FileRecord | undefined> {
-  const answer = await pipeline.expect({ type: "VERSIONS", item: name, anywhere: true });
-  const { records: [newest], dropped = "" } = answer;
-  return dropped > (newest?.stamp ?? "") ? tombstoneOf(name, dropped) : newest;
 }
 
 /** See `RingClient.plan`. */

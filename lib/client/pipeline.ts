@@ -38,9 +38,7 @@ type AnswerTo<Type> = Extract<ClientAnswer, { type: Type }>;
 /** The requests and answers of one connection. */
 export class Pipeline {
   readonly #connection: FrameConnection;
-  readonly #address: Address;
-  readonly #timeoutMs: number;
-  readonly #isStrict: boolean;
+  readonly #options: PipelineOptions;
   /** Resolved when all earlier requests have been answered. */
   #answered: Promise<void> = Promise.resolve();
   /** Ends the turn of the current request, so that the next one can receive its answer. */
@@ -48,12 +46,10 @@ export class Pipeline {
   /** Why the connection was closed. */
   #reason: string | undefined;
 
-  constructor({ connection, address, timeoutMs, isStrict = false }: PipelineOptions) {
-    this.#connection = connection;
-    this.#address = address;
-    this.#timeoutMs = timeoutMs;
-    this.#isStrict = isStrict;
-    connection.stallMs = timeoutMs;
+  constructor(options: PipelineOptions) {
+    this.#options = options;
+    this.#connection = options.connection;
+    this.#connection.stallMs = options.timeoutMs;
   }
 
   /** Whether the connection is closed. Then all further requests fail. */
@@ -79,7 +75,8 @@ export class Pipeline {
     await before;
     this.#endTurn = turn.resolve;
     try {
-      const limitMs = this.#isStrict && !isSlow(request) ? this.#timeoutMs : answerMsMax(request, this.#timeoutMs);
+      const { isStrict, timeoutMs } = this.#options;
+      const limitMs = isStrict && !isSlow(request) ? timeoutMs : answerMsMax(request, timeoutMs);
       const { answer, hasBody } = await this.#receive(sent, limitMs);
       const isEarly = upload instanceof SentBody && !upload.complete;
       if (isEarly) this.close("the server answered before it had received the whole file");
@@ -157,7 +154,7 @@ export class Pipeline {
    * Queues a request and its body. The promise resolves when the body has been sent or has failed. It never rejects.
    */
   #send(request: ClientRequest, upload: Uint8Array | SentBody | undefined): Promise<void> {
-    logClient(() => `to ${this.#address}: ${JSON.stringify(request)}`);
+    logClient(() => `to ${this.#options.address}: ${JSON.stringify(request)}`);
     const mayTakeLong = upload !== undefined || request.type === "KEEP";
     const head = encodeRequest(mayTakeLong ? { ...request, ...this.#connection.askForProgress() } : request);
     // `receive()` reports failures.
@@ -181,7 +178,7 @@ export class Pipeline {
     try {
       const received = await this.#connection.receive();
       if (received === undefined) throw new ConnectionError("the server closed the connection");
-      logClient(() => `from ${this.#address}: ${JSON.stringify(received.value)}`);
+      logClient(() => `from ${this.#options.address}: ${JSON.stringify(received.value)}`);
       const answer = decodeAnswer(received.value, received.size);
       return { answer, hasBody: received.size !== undefined };
     } finally {
@@ -194,7 +191,7 @@ export class Pipeline {
   #failed(request: ClientRequest, { unsent = false, ...options }: ErrorOptions & { unsent?: boolean } = {}): RingError {
     const reason = this.#reason ?? "the connection is closed";
     const outcome = changesFiles(request) && !unsent ? "unknown" : "unavailable";
-    const text = `Cannot ${describe(request)} at ${localAddressOf(this.#address)}: ${reason}`;
+    const text = `Cannot ${describe(request)} at ${localAddressOf(this.#options.address)}: ${reason}`;
     const hint = outcome === "unknown" ? "; the outcome is unknown, so check it or try again" : "";
     return new RingError(outcome, `${text}${hint}`, options);
   }

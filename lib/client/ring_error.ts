@@ -67,38 +67,29 @@ export function isUnavailable(error: unknown): boolean {
   return error instanceof RingError && error.kind === "unavailable";
 }
 
+/** Whether a request has failed as there is no such file, or no such other thing. */
+export function isNotFound(error: unknown): error is RingError & { readonly kind: "notFound" } {
+  return error instanceof RingError && error.kind === "notFound";
+}
+
 /** Whether a request has failed because of its server, and not because of the request. */
 export function isUnanswered(error: unknown): error is RingError {
   return error instanceof RingError && (error.kind === "unavailable" || error.kind === "unknown");
 }
 
 /** The answer to a request; `undefined` after a {@linkcode RingError}. */
-export async function unlessFailed<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
-  try {
-    return await asked;
-  } catch (error) {
-    if (error instanceof RingError) return undefined;
-    throw error;
-  }
+export function unlessFailed<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
+  return asked.catch((error) => error instanceof RingError ? undefined : Promise.reject(error));
 }
 
-/** The kind of error for an HTTP status of 400 or above. */
-export function kindOfStatus(status: number): RingErrorKind {
-  switch (status) {
-    case 403:
-      return "forbidden";
-    case 404:
-      return "notFound";
-    case 412:
-      return "conflict";
-    case 503:
-      return "unavailable";
-    case 504:
-      return "unknown";
-    default:
-      return "failed";
-  }
-}
+/** The kinds of errors, by their HTTP status. Any other status of 400 or above is `failed`. */
+export const kindsByStatus: Readonly<Record<number, RingErrorKind>> = {
+  403: "forbidden",
+  404: "notFound",
+  412: "conflict",
+  503: "unavailable",
+  504: "unknown",
+};
 
 /** The server makes no plan for an undo or a restore in its present state, as while it still fetches versions. */
 export class PlanConflictError extends RingError {

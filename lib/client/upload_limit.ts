@@ -42,13 +42,15 @@ export class UploadLimit {
   /** Ends an upload that took `ms` milliseconds; without an argument, nothing was uploaded. */
   end(uploaded?: { readonly size: number; readonly ms: number }): void {
     this.#running--;
-    if (uploaded !== undefined) this.#adjust(uploaded);
-    this.#admit();
+    if (uploaded === undefined) this.#admit();
+    else this.noteUpload(uploaded);
   }
 
   /** Like {@linkcode end}, but the caller keeps its turn for another upload. */
-  noteUpload(uploaded: { readonly size: number; readonly ms: number }): void {
-    this.#adjust(uploaded);
+  noteUpload({ size, ms }: { readonly size: number; readonly ms: number }): void {
+    const delayMs = ms - size / expectedRate;
+    if (delayMs <= quickMs) this.#max = Math.min(uploadsMax, this.#max + 1);
+    else if (delayMs > slowMs) this.#halve();
     this.#admit();
   }
 
@@ -68,11 +70,5 @@ export class UploadLimit {
       this.#running++;
       next();
     }
-  }
-
-  #adjust({ size, ms }: { readonly size: number; readonly ms: number }): void {
-    const delayMs = ms - size / expectedRate;
-    if (delayMs <= quickMs) this.#max = Math.min(uploadsMax, this.#max + 1);
-    else if (delayMs > slowMs) this.#halve();
   }
 }

@@ -75,20 +75,15 @@ export function areEqual(standings: readonly Standing[]): boolean {
 }
 
 async function askToVerify(member: Member, { onStatus, ...options }: VerifyOptions): Promise<Verified> {
-  const { client } = await open(member, options);
+  using stack = new DisposableStack();
+  const connect = async () => stack.adopt((await open(member, options)).client, (client) => client.close());
+  const [client, heartbeat] = [await connect(), await connect()];
   const unreachable = Promise.withResolvers<never>();
-  let heartbeat: RingClient | undefined;
-  let timer: ReturnType<typeof setInterval> | undefined;
-  try {
-    const { client: other } = await open(member, options);
-    heartbeat = other;
-    timer = setInterval(() => other.status().then(onStatus).catch(unreachable.reject), heartbeatMs);
-    return await Promise.race([client.verify(), unreachable.promise]);
-  } finally {
-    clearInterval(timer);
-    client.close();
-    heartbeat?.close();
-  }
+  stack.adopt(
+    setInterval(() => heartbeat.status().then(onStatus).catch(unreachable.reject), heartbeatMs),
+    clearInterval,
+  );
+  return await Promise.race([client.verify(), unreachable.promise]);
 }
 
 async function askStanding(member: Member, options: ConnectOptions): Promise<Standing> {

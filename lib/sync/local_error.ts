@@ -1,4 +1,5 @@
 /** Errors of local files and folders, as sentences for the user. */
+import { ignoring } from "../runtime/errors.ts";
 
 /** A local file or folder cannot be used. The message is one sentence. */
 export class LocalError extends Error {
@@ -26,6 +27,20 @@ export function localFailure(cause: unknown, what: string): unknown {
   return reason === undefined ? cause : new LocalError(`Cannot ${what}: ${reason}`, { cause });
 }
 
+/** The result of `action`. Throws the {@linkcode localFailure} of its error. */
+export function attempt<Result>(what: string, action: () => Result): Result {
+  try {
+    return action();
+  } catch (cause) {
+    throw localFailure(cause, what);
+  }
+}
+
+/** As {@linkcode attempt}, for an asynchronous action. */
+export function attemptAsync<Result>(what: string, action: () => Promise<Result>): Promise<Result> {
+  return attempt(what, action).catch((cause) => Promise.reject(localFailure(cause, what)));
+}
+
 /** Why the operating system refused; `undefined` if the error is not from the operating system. */
 function systemReason(cause: unknown): string | undefined {
   if (!(cause instanceof Error)) return undefined;
@@ -44,6 +59,16 @@ function systemReason(cause: unknown): string | undefined {
 /** Whether an error of the system says that there is nothing at a path. */
 export function isMissing(error: unknown): boolean {
   return error instanceof Deno.errors.NotFound || error instanceof Deno.errors.NotADirectory;
+}
+
+/** The result of `action`; `undefined` if there is nothing at its path. */
+export function ifThere<Result>(action: () => Result): Result | undefined {
+  return ignoring([Deno.errors.NotFound, Deno.errors.NotADirectory], action);
+}
+
+/** Whether the operating system lets `action` succeed, for callers that can do without it. */
+export function succeeds(action: () => unknown): boolean {
+  return ignoring([Error], () => [action()]) !== undefined;
 }
 
 /** The exit code of a command that a signal has stopped: 128 plus the number of SIGINT, as in shells. */

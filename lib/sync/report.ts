@@ -27,8 +27,8 @@ export interface ProgressTotals {
   readonly expectedMs?: number;
 }
 
-/** The progress of a transfer. */
-export interface Progress {
+/** The progress of a transfer. Disposing of it clears it. */
+export interface Progress extends Disposable {
   /** Counts transferred bytes, and finished files. */
   add(bytes: number, files?: number): void;
   /** Counts a finished file. */
@@ -40,7 +40,7 @@ export interface Progress {
 }
 
 /** A progress that nobody sees. */
-export const noProgress: Progress = { add() {}, addFile() {}, clear() {}, end() {} };
+export const noProgress: Progress = { add() {}, addFile() {}, clear() {}, end() {}, [Symbol.dispose]() {} };
 
 /** How many private files and folders are named. */
 const namedMax = 5;

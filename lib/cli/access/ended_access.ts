@@ -1,6 +1,6 @@
 /** Lists and removes what has ended with the former secret: keys, links, logins, computers and their invitations. */
 import type { RingClient } from "../../client/client.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { isUnavailable, RingError } from "../../client/ring_error.ts";
 import {
   type AccessKey,
   keyNameError,
@@ -12,7 +12,7 @@ import { type Computer, decodeComputer, encodeComputer, isActive } from "../../p
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { printable, quoteText } from "../../protocol/records/name.ts";
 import { sizeText } from "../../runtime/counts.ts";
-import { findRecord, readText, unlessMissing } from "../../sync/ring_files.ts";
+import { findRecord, putText, readText, unlessMissing } from "../../sync/ring_files.ts";
 import { shellWord } from "../../sync/words.ts";
 import type { CommandContext } from "../context.ts";
 import { readKeyNow } from "./links.ts";
@@ -40,7 +40,7 @@ export async function removeEndedAccess(
     await removeFiles(client, kept);
   } catch (error) {
     // The secret has changed, so the user needs the invitation now. The ring may refuse writes until a server joins.
-    if (!(error instanceof RingError && error.kind === "unavailable")) throw error;
+    if (!(error instanceof RingError && isUnavailable(error))) throw error;
     context.warn(
       `The keys, logins and computers are revoked, but are still listed. They no longer give access. ${error.message}`,
     );
@@ -65,8 +65,8 @@ export async function noteSecret(client: RingClient, changes: Partial<Computer> 
   const record = await findRecord(client, internalNames.computers + changes.id);
   const computer = record && decodeComputer(await readText(client, record.name));
   if (record === undefined || computer === undefined) return;
-  const body = new TextEncoder().encode(encodeComputer({ ...computer, ...changes, hadSecret: true }));
-  await client.put(record.name, { size: body.length, body, replaces: record.stamp });
+  const text = encodeComputer({ ...computer, ...changes, hadSecret: true });
+  await putText(client, record.name, { text, replaces: record.stamp });
 }
 
 async function listOtherComputers(client: RingClient, kept: string | undefined): Promise<readonly string[]> {

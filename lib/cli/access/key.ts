@@ -140,11 +140,15 @@ To share an album: ring key add Oma --link --read Holiday/ --days 30
   };
 }
 
+function keyNameIn({ argument: { text } }: GivenFlags): string {
+  const error = keyNameError(text);
+  if (error === undefined) return text;
+  throw new UsageError(error, "ring key");
+}
+
 /** Reads the name and the folders of the new key from the flags. */
 function keyIn(given: GivenFlags): Omit<AccessKey, "nonce"> {
-  const name = given.argument.text;
-  const error = keyNameError(name);
-  if (error !== undefined) throw new UsageError(error, "ring key");
+  const name = keyNameIn(given);
   if (computerIn(name) !== undefined) {
     throw new UsageError("This name is reserved for the key of a computer: choose another one", "ring key");
   }
@@ -259,9 +263,7 @@ async function describeRights(client: RingClient, record: FileRecord): Promise<r
 }
 
 async function removeKey(client: RingClient, context: CommandContext, given: GivenFlags): Promise<JsonFields> {
-  const name = given.argument.text;
-  const error = keyNameError(name);
-  if (error !== undefined) throw new UsageError(error, "ring key");
+  const name = keyNameIn(given);
   if (await unlessMissing(client.delete(keyFileOf(name))) === undefined) {
     throw new RingError("notFound", `There is no key ${name}; \`ring key list\` shows them`);
   }

@@ -5,6 +5,7 @@
 import type { BucketLocation, MountCredentials } from "../../protocol/internal_files/mount.ts";
 import { readVariable } from "../../runtime/permissions.ts";
 import { askLine, mayAsk } from "../../runtime/question.ts";
+import { onSignals } from "../../runtime/signals.ts";
 import { readTextFile } from "../../sync/folder/read_file.ts";
 import { interruptedExitCode, LocalError } from "../../sync/local_error.ts";
 import { printNote } from "../output.ts";
@@ -71,11 +72,10 @@ async function readWithoutEcho(question: string): Promise<string> {
     Deno.stderr.writeSync(encoder.encode("\n"));
   };
   // Without a listener, Ctrl-C would end the process while the echo is off.
-  const interrupt = () => {
+  using _ = onSignals(["SIGINT"], () => {
     restore();
     Deno.exit(interruptedExitCode);
-  };
-  Deno.addSignalListener("SIGINT", interrupt);
+  });
   Deno.stdin.setRaw(true, { cbreak: true });
   try {
     await Deno.stderr.write(encoder.encode(question));
@@ -89,6 +89,5 @@ async function readWithoutEcho(question: string): Promise<string> {
     return text.trim();
   } finally {
     restore();
-    Deno.removeSignalListener("SIGINT", interrupt);
   }
 }

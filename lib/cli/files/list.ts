@@ -1,8 +1,8 @@
 /** `ring list`: lists the files of the ring, or their locks. */
 import type { RingClient } from "../../client/client.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
-import { RingError } from "../../client/ring_error.ts";
-import { ownerText, type PlacedLock, readLocks } from "../../files/lock_file.ts";
+import { isNotFound, RingError } from "../../client/ring_error.ts";
+import { ownerText, readLocks } from "../../files/lock_file.ts";
 import { optional } from "../../protocol/field.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/internal_files/privacy.ts";
@@ -122,10 +122,9 @@ export function mayLack(status: StatusAnswer, place: string): boolean {
 
 /** Replaces the error for a missing name if the server cannot know that it is missing. Returns others as they are. */
 export function unlessPartial(status: StatusAnswer, { name, error }: { name: string; error: unknown }): unknown {
-  if (!(error instanceof RingError && error.kind === "notFound" && mayLack(status, name))) return error;
-  return new RingError("unavailable", `Cannot tell whether ${quoteText(name)} exists: ${partialText}`, {
-    cause: error,
-  });
+  if (!isNotFound(error) || !mayLack(status, name)) return error;
+  const text = `Cannot tell whether ${quoteText(name)} exists: ${partialText}`;
+  return new RingError("unavailable", text, { cause: error });
 }
 
 /** A line of a list: the size, the date in local time, and the name. */
@@ -146,8 +145,11 @@ function listLocks(context: CommandContext, { prefix }: ListOptions): Promise<Ou
   return context.ask(async (client) => {
     const locks: Record<string, unknown>[] = [];
     for await (const { name } of client.list(internalNames.locks + prefix)) {
-      for (const lock of await locksIn(client, name)) {
-        const { path, isShared, isDeep, until } = lock;
+      const path = name.slice(internalNames.locks.length);
+      // The file is missing if its locks have ended in the meantime.
+      const text = await unlessMissing(readText(client, name));
+      for (const lock of text === undefined ? [] : readLocks(text)) {
+        const { isShared, isDeep, until } = lock;
         const owner = ownerText(lock);
         locks.push({ name: path, owner, until: new Date(until), isShared, isDeep });
         context.print(`until ${dateText(new Date(until))}  ${path}  ${owner}`.trimEnd());
@@ -155,13 +157,6 @@ function listLocks(context: CommandContext, { prefix }: ListOptions): Promise<Ou
     }
     return { json: { prefix, locks } };
   });
-}
-
-async function locksIn(client: RingClient, name: string): Promise<readonly PlacedLock[]> {
-  const text = await unlessMissing(readText(client, name));
-  // The lock has ended in the meantime.
-  if (text === undefined) return [];
-  return readLocks(text).map((lock) => ({ ...lock, path: name.slice(internalNames.locks.length) }));
 }
 
 /** A file of the ring. */

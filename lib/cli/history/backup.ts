@@ -4,8 +4,7 @@ import { isInternalFile } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { countText, numberText, sizeText } from "../../runtime/counts.ts";
 import { incompleteBackupText } from "../../status/missing_files.ts";
-import { makeBackup } from "../../sync/backup/backup.ts";
-import { planBackup } from "../../sync/backup/backup_plan.ts";
+import { makeBackup, planBackup } from "../../sync/backup/backup.ts";
 import { reportBackup } from "../../sync/backup/backup_report.ts";
 import { isKeptBackup } from "../../sync/backup/kept_backups.ts";
 import type { NextFiles } from "../../sync/backup/next_files.ts";
@@ -13,10 +12,10 @@ import { heldText, type Rotation } from "../../sync/backup/retention.ts";
 import { assertConsent } from "../../sync/consent.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { namesText, shellWord } from "../../sync/words.ts";
-import type { Command } from "../command.ts";
+import { type Command, readCaution } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
-import { describeFailure, failureJson } from "../failure.ts";
+import { describeFailure, failedOutcome } from "../failure.ts";
 import { printPlanned } from "../files/dry_run.ts";
 import { Tally } from "../files/tally.ts";
 import { dryRunFlag, yesFlag } from "../flags/common_flags.ts";
@@ -72,8 +71,7 @@ function readBackup(given: GivenFlags) {
     keepMonthly: count("keep-monthly", 0),
     isNightly: given.has("nightly"),
     obstacle: given.value("report-failure")?.text,
-    yes: given.has("yes"),
-    dryRun: given.has("dry-run"),
+    ...readCaution(given),
   };
 }
 
@@ -134,11 +132,9 @@ async function backUp(
   const older = countText(deletedBackups.length, "older backup");
   context.print(`${backup.folder}: ${counts.join(", ")}${deletedBackups.length === 0 ? "" : `; ${older} deleted`}`);
   const rotation = reportRotation(context, backup.rotation);
-  const error = held && { error: failureJson({ kind: "failed", message: heldText(held), exitCode: exitCode.failed }) };
-  return {
-    exitCode: failed === 0 && held === undefined ? exitCode.done : exitCode.failed,
-    json: { folder: backup.folder, files: tally.files, deleted, deletedBackups, same, ...lack, ...rotation, ...error },
-  };
+  const json = { folder: backup.folder, files: tally.files, deleted, deletedBackups, same, ...lack, ...rotation };
+  if (held !== undefined) return failedOutcome(json, heldText(held));
+  return { exitCode: failed === 0 ? exitCode.done : exitCode.failed, json };
 }
 
 /** The reason why a backup is incomplete. It is complete if it has every missing file already. */

@@ -3,7 +3,7 @@
  * can lose its first writes, or all of them. Its ID still has the time of its start, by the clock that has made it.
  */
 import type { RingClient } from "../../client/client.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { isNotFound, RingError } from "../../client/ring_error.ts";
 import { commandTime, isCommandId } from "../../protocol/records/command_id.ts";
 import { isTyped } from "../../protocol/records/command_kind.ts";
 import type { LoggedCommand } from "../../protocol/requests.ts";
@@ -46,7 +46,7 @@ export async function withTimeOfId(
   client: RingClient,
   { id, error, retry }: Retry & { readonly id: string; readonly error: unknown },
 ): Promise<unknown> {
-  const isUnknown = error instanceof RingError && error.kind === "notFound" && isCommandId(id);
+  const isUnknown = isNotFound(error) && isCommandId(id);
   if (!isUnknown || !await mayLackWrites(client, id) || await isBeforeHistory(client, id)) return error;
   return new RingError("notFound", `${error.message}. ${adviseTimeOfId(id, { retry })}`, { cause: error });
 }

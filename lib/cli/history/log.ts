@@ -65,9 +65,7 @@ async function showLog(context: CommandContext, limit: number): Promise<Outcome>
       ? { commands: await Array.fromAsync(client.log({ limit })), folded: new Map() }
       : await foldRepeats(client, limit);
     const now = Date.now();
-    const rows = commands.map((
-      command,
-    ) => [
+    const rows = commands.map((command) => [
       command.id,
       formatAgo(now - command.until),
       command.computer ?? command.by ?? "",

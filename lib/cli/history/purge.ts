@@ -20,7 +20,7 @@ import {
 import { judge, reportVerdict } from "../../sync/send/judge.ts";
 import type { Deletion } from "../../sync/send/step.ts";
 import { dateText, namesText, shellWord } from "../../sync/words.ts";
-import type { Command } from "../command.ts";
+import { type Command, readCaution } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
 import { confirmDeletion } from "../files/delete.ts";
@@ -59,8 +59,7 @@ or a key, change it.
   }],
   read: (given) => ({
     name: readNames(given.argument)[0] ?? "",
-    yes: given.has("yes"),
-    dryRun: given.has("dry-run"),
+    ...readCaution(given),
     ...(given.has("deleted") && { deleted: true }),
     ...(given.has("older") && { older: true }),
   }),

@@ -27,7 +27,7 @@ import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
 import type { Step } from "../../sync/send/step.ts";
 import { shellWord } from "../../sync/words.ts";
 import { flagsOfServer, withWhereabouts } from "../trash/whereabouts.ts";
-import type { Command } from "../command.ts";
+import { type Caution, type Command, readCaution } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { describeFailure, exitCodeOf, failureJson } from "../failure.ts";
 import { confirmDeletion, lacksSpace } from "../files/delete.ts";
@@ -39,8 +39,8 @@ import type { GivenFlags } from "../flags/parse_flags.ts";
 import { readNames } from "../flags/ring_names.ts";
 import { adviseTimeOfId, resolveTime, timeBeforeId, withTimeOfId } from "./command_time.ts";
 import { describeCommand, findCommand } from "./log.ts";
-import { PlanProgress, showUndoEstimate } from "./undo_progress.ts";
 import { describeStuckMirrors } from "./stuck_mirrors.ts";
+import { PlanProgress, showUndoEstimate } from "./undo_progress.ts";
 
 /** `ring undo`. */
 export const undoCommand: Command<UndoOptions> = {
@@ -59,7 +59,7 @@ The deploy of a site is undone whole, with later edits of its files, or not at a
 After a later deploy, use \`ring publish ID\`. A key can undo its own deploy by its ID.
 `,
   flags: [dryRunFlag, yesFlag],
-  read: (given) => ({ id: readCommandId(given), yes: given.has("yes"), dryRun: given.has("dry-run") }),
+  read: (given) => ({ id: readCommandId(given), ...readCaution(given) }),
   async run(context, options) {
     await context.useStandIn();
     return await compareAndChange(context, () => undo(context, options));
@@ -122,7 +122,7 @@ async function restoreBesideMirrors(
 }
 
 /** `id` is that of a command, or its beginning; empty for the last command from this machine. */
-type UndoOptions = { readonly id: string; readonly dryRun: boolean; readonly yes: boolean };
+type UndoOptions = Caution & { readonly id: string };
 
 interface Restored {
   /** A file, a folder with a slash at its end, or `/` for everything. */
@@ -149,7 +149,7 @@ function readCommandId({ argument, isArgumentOfFlag }: GivenFlags): string {
 
 function readRestore(given: GivenFlags): RestoreOptions | BackupSource | TrashSource {
   const [name = ""] = readNames(given.argument);
-  const options = { name, yes: given.has("yes"), dryRun: given.has("dry-run") };
+  const options = { name, ...readCaution(given) };
   const folder = given.value("from")?.path;
   if (folder !== undefined) return { ...options, folder, onlyLost: given.has("lost") };
   if (given.has("lost")) throw given.error("--lost needs a backup: --from FOLDER");
@@ -252,22 +252,15 @@ export async function restoreFiles(
     const retry = (at: string) => `ring restore ${shellWord(name)} ${at} --dry-run`;
     const time = await resolveTime(client, at, { retry });
     const purpose = `restore ${name} as of ${formatTime(time)}`;
-    const { steps } = await readPlan(
-      client,
-      { prefix, at: time, partial: true, withLogs: true, follows: true, withFolders: true },
-      purpose,
-    );
+    const what = { prefix, at: time, partial: true, withLogs: true, follows: true, withFolders: true } as const;
+    const { steps } = await readPlan(client, what, purpose);
     if (typeof at === "string" && await bringsBackMore(client, { prefix, at: timeBeforeId(at), steps })) {
       context.warn(adviseTimeOfId(at, { retry }));
     }
     const named = steps.filter(({ item }) => isFolderName(name) || !logsOf(name).includes(item));
     if (named.every(({ to, lost }) => to === undefined && !lost)) {
-      await assertExisted(client, {
-        name,
-        prefix,
-        time,
-        deletions: named.filter(({ item }) => !isMarker(item)).length,
-      });
+      const deletions = named.filter(({ item }) => !isMarker(item)).length;
+      await assertExisted(client, { name, time, deletions });
     }
     const { mirrors } = status === undefined ? emptyMirrorList : await readMirrorList(client, status);
     return { steps, time, status, mirrors };
@@ -281,15 +274,8 @@ export async function restoreFiles(
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
   // A database and its logs change together, or not at all.
   const mode = !isFolderName(name) && (steps.length > 1 || earlier !== undefined) ? "whole" : "together";
-  return await carryOut(context, {
-    steps,
-    json,
-    mode,
-    status,
-    deploy: status && deployOf(status, [name]),
-    yes,
-    earlier,
-  });
+  const deploy = status && deployOf(status, [name]);
+  return await carryOut(context, { steps, json, mode, status, deploy, yes, earlier });
 }
 
 /** Whether another time has a version of a file that is lost in these steps. */
@@ -367,13 +353,9 @@ function confirmMirrors(
  */
 async function assertExisted(
   client: RingClient,
-  { name, prefix, time, deletions }: {
-    readonly name: string;
-    readonly prefix: string;
-    readonly time: number;
-    readonly deletions: number;
-  },
+  { name, time, deletions }: { name: string; time: number; deletions: number },
 ): Promise<void> {
+  const prefix = name === "/" ? "" : name;
   let count = 0;
   for await (const file of client.list(prefix)) {
     if (!isFolderName(name) && file.name !== prefix) break;

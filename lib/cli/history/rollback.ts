@@ -6,6 +6,7 @@ import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
 import { confirmExempted } from "../../sync/deploy/exempted_files.ts";
 import { assertKnowsDeploys } from "../../sync/deploy/older_server.ts";
 import { reportGains, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
+import type { Caution } from "../command.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
 import { printLastLines } from "../files/last_lines.ts";
 import { confirmReaders, warnKeyOfOlderHeaders } from "./restore.ts";
@@ -13,7 +14,7 @@ import { confirmReaders, warnKeyOfOlderHeaders } from "./restore.ts";
 /** Makes the deploy `id` live again, in one new deploy. */
 export async function rollBack(
   context: CommandContext,
-  { id, yes, dryRun }: { readonly id: string; readonly yes: boolean; readonly dryRun: boolean },
+  { id, yes, dryRun }: Caution & { id: string },
 ): Promise<Outcome> {
   await context.useStandIn();
   const status = await context.status();

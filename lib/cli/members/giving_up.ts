@@ -1,6 +1,7 @@
 /** The missing files in `ring forget`: asks before they are given up, and then notes that in the ring. */
 import type { RingClient } from "../../client/client.ts";
 import { RingError, unlessFailed } from "../../client/ring_error.ts";
+import { internalNames } from "../../protocol/internal_files/names.ts";
 import { repositoryOf, repositoryOfPack } from "../../protocol/records/program_files.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { isLive, type MemberId } from "../../ring/membership/member.ts";
@@ -9,9 +10,10 @@ import { isIdMeant, isMeant } from "../../server/peers/leaving_members.ts";
 import { findForgotten, idForGivingUp } from "../../status/given_up.ts";
 import { findMissingAt, type MissingFiles } from "../../status/missing_files.ts";
 import { assertConsent } from "../../sync/consent.ts";
+import { putText } from "../../sync/ring_files.ts";
 import type { CommandContext, JsonFields } from "../context.ts";
 import { noteLastCommand } from "../history/last_command.ts";
-import { readDismissals, storeDismissal } from "./health.ts";
+import { readDismissals } from "./health.ts";
 
 /** The missing files that the owner has agreed to give up. */
 export interface Loss {
@@ -94,7 +96,7 @@ async function findRepositories(client: RingClient, { hasUnknown }: MissingFiles
 export async function giveUp(context: CommandContext, loss: Loss): Promise<JsonFields> {
   const { id, missing: { count, hasUnknown }, note, repositories } = loss;
   try {
-    await context.ask((client) => storeDismissal(client, note));
+    await context.ask((client) => putText(client, internalNames.dismissed + note));
   } catch (error) {
     if (!(error instanceof RingError)) throw error;
     const advice = `Remove the cause, and run \`ring forget ${id.slice(0, 8)}\` again`;

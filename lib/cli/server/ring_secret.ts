@@ -23,6 +23,7 @@ import {
 import { type Redeemed } from "../../protocol/wire/redeem.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { type Address, isLoopback, isWildcard, localAddressOf } from "../../ring/address.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { logger } from "../../runtime/log.ts";
 import { ServerError, type ServerOptions } from "../../server/options.ts";
 import { findOwnHost } from "../../server/peers/own_address.ts";
@@ -234,13 +235,8 @@ async function findCorrection(
   command: ServeCommand,
   { folder, saved, credentials }: { folder: string; saved: SavedSettings; credentials: Credentials | undefined },
 ): Promise<Secret | undefined> {
-  let secret: Secret | undefined;
-  try {
-    secret = readSecretVariable(command);
-  } catch (error) {
-    // The variable may be meant for commands. `warnIfUnused` reports it.
-    if (!(error instanceof LocalError)) throw error;
-  }
+  // The variable may be meant for commands. `warnIfUnused` reports it.
+  const secret = ignoring([LocalError], () => readSecretVariable(command));
   // A stolen server still accepts a secret that was replaced.
   if (secret === undefined || saved.secret?.is(secret.reveal()) || isReplaced(folder, secret)) return undefined;
   const options = serverOptions(command, command.options.ip ?? saved.ip ?? ipDefaults[0]);

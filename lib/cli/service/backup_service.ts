@@ -9,9 +9,8 @@ import { CommandContext } from "../context.ts";
 import { describeFailure } from "../failure.ts";
 import type { CommonSettings } from "../flags/common_flags.ts";
 import { printLine } from "../output.ts";
-import { systemctl } from "./systemctl.ts";
+import { assertSystemd, type Files, systemctl, writeFiles } from "./systemctl.ts";
 import { folderInBackupUnit, unitFolder } from "./systemd_units.ts";
-import { assertSystemd, type Files, writeFiles } from "./unit_files.ts";
 
 /** Installs the units of a backup, and starts its timer. `settings` are those of its command. */
 export async function installBackup(

@@ -27,9 +27,8 @@ import { assertNoDataLeft, dataFolderOf, unlessUnreadable } from "../server/serv
 import { chooseDomains } from "./former_domains.ts";
 import { checkFiles, textsOf, writtenFolders } from "./service_flags.ts";
 import { printServiceHealth } from "./service_health.ts";
-import { execute, isPackaged, packagedProgram, systemctl } from "./systemctl.ts";
+import { assertSystemd, execute, type Files, isPackaged, packagedProgram, systemctl, writeFiles } from "./systemctl.ts";
 import { fixedUnit, foldersDropIn, settingsFile, unitFolder } from "./systemd_units.ts";
-import { assertSystemd, type Files, writeFiles } from "./unit_files.ts";
 
 const unitFile = `${unitFolder}/ring.service`;
 const dropInFile = `${unitFile}.d/folders.conf`;

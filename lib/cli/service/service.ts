@@ -95,19 +95,11 @@ async function runService(context: CommandContext, words: readonly string[]): Pr
   if (kind === "mirror") {
     await printText((await import("./mirror_service.ts")).mirrorUnit(words.slice(1), host));
   } else if (kind === "backup") {
-    const { path, flags, settings } = readFolderCommand(args.slice(1), {
-      ...host,
-      name: "backup",
-      command: backupCommand,
-    });
+    const backup = { ...host, name: "backup", command: backupCommand };
+    const { path, flags, settings } = readFolderCommand(args.slice(1), backup);
     const added = ["--nightly", "--quiet"];
-    const units = backupUnits([
-      host.program,
-      "backup",
-      path,
-      ...flags.filter((word) => !added.includes(word)),
-      ...added,
-    ], path);
+    const own = flags.filter((word) => !added.includes(word));
+    const units = backupUnits([host.program, "backup", path, ...own, ...added], path);
     if (installs) await installBackup(units, { folder: path, settings, report: context });
     else await printText([...units.values()].join("\n"));
   } else {

@@ -5,6 +5,7 @@
  * for the flags that name hosts. The command checks all flags later, and rejects those that are not valid.
  */
 import { localAddressOf } from "../../ring/address.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { system } from "../../runtime/system/system.ts";
 import { isHost, isHostName, parseHostList, privateHosts } from "./hosts.ts";
 import { ownSocket, runningFile } from "../../runtime/system/service_files.ts";
@@ -38,6 +39,9 @@ type Hosts = Reach["hosts"];
 type Flags = (name: string) => readonly string[];
 
 const longNames: ReadonlyMap<string, string> = new Map([["i", "ip"], ["p", "port"]]);
+
+/** The errors about JSON that is not valid, or has another shape. */
+const damaged = [SyntaxError, TypeError];
 
 /** The folders with the default folders of servers: here, and those of services on Linux and macOS. */
 const serverParents = ["ring-data", "/var/lib/ring/ring-data", "/usr/local/var/ring/ring-data"];
@@ -117,16 +121,13 @@ function hostsOfFlags(flags: Flags): readonly Hosts[] {
 
 /** The hosts in the flags that a server remembers (`lib/server/start/lasting_flags.ts`). */
 function hostsOfLastingFlags(flags: Flags, machine: Surroundings): readonly Hosts[] {
-  return foldersOf(flags, { machine, parents: ["ring-data"] }).flatMap((folder) => {
-    try {
+  return foldersOf(flags, { machine, parents: ["ring-data"] }).flatMap((folder) =>
+    ignoring(damaged, () => {
       const noted: { name: string; texts: unknown[] }[] =
         JSON.parse(machine.readText(`${folder}/flags.json`) ?? "").flags;
       return hostsOfFlags((name) => noted.find((flag) => flag.name === name)?.texts.map(String) ?? []);
-    } catch (error) {
-      if (error instanceof SyntaxError || error instanceof TypeError) return [];
-      throw error;
-    }
-  });
+    }) ?? []
+  );
 }
 
 /** A name needs a permission of its own. A public IP address gets none: it needs `--public`. */
@@ -180,13 +181,8 @@ function hostsOfJoinedRings(machine: Surroundings): readonly string[] {
 
 /** The addresses in the file of a joined ring; none if the file is damaged. */
 function addressesIn(json: string): readonly string[] {
-  try {
-    const { addresses }: Record<string, unknown> = JSON.parse(json);
-    return Array.isArray(addresses) ? addresses.map(String) : [];
-  } catch (error) {
-    if (error instanceof SyntaxError || error instanceof TypeError) return [];
-    throw error;
-  }
+  const addresses: unknown = ignoring(damaged, () => JSON.parse(json).addresses);
+  return Array.isArray(addresses) ? addresses.map(String) : [];
 }
 
 function pathsIn(parent: string, { namesIn }: Surroundings): readonly string[] {

@@ -1,5 +1,6 @@
 /** `ring grade`: reads the command line, and grades one program for its student, or many for a teacher. */
 import { isGranted, refuseWithoutPrompt } from "../../runtime/permissions.ts";
+import { onSignals } from "../../runtime/signals.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
 import { measureMemory } from "../../teaching/grade/child.ts";
 import { type Language, languages, SetupError } from "../../teaching/grade/languages.ts";
@@ -20,7 +21,6 @@ import { printSetupError, StudentReport } from "./student_report.ts";
 const answerMs = 5_000;
 
 const jobsDefaultMax = 8;
-const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /** `ring grade`. */
 export const gradeCommand: Command<GradeOptions> = {
@@ -82,8 +82,7 @@ async function gradeAll(
   assertMayRun();
   const memory = isClass || given.has("memory") ? await measureMemory() : undefined;
   if (typeof memory === "string") printNote(`Memory is not limited, because ${memory}`);
-  const interrupt = () => interruption.abort();
-  for (const signal of signals) Deno.addSignalListener(signal, interrupt);
+  using _ = onSignals(["SIGINT", "SIGTERM", "SIGHUP"], () => interruption.abort());
   try {
     const holds = isClass
       ? await gradeClass(submissions, { settings, jobs, links, context })
@@ -92,8 +91,6 @@ async function gradeAll(
   } catch (error) {
     if (interruption.signal.aborted) return exitCode.interrupted;
     throw error;
-  } finally {
-    for (const signal of signals) Deno.removeSignalListener(signal, interrupt);
   }
 }
 

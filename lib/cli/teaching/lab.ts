@@ -1,8 +1,13 @@
 /** `ring lab`: serves the lab to browsers on this machine, without a ring, or writes it into a folder. */
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { basename, join } from "node:path";
+import browserFile from "#browser_files";
+import { ignoring } from "../../runtime/errors.ts";
 import { fullBuildText, isPlainBuild } from "../../runtime/permissions.ts";
-import { LocalError } from "../../sync/local_error.ts";
+import { onSignals } from "../../runtime/signals.ts";
+import { attemptAsync, LocalError, localFailure } from "../../sync/local_error.ts";
+import { assertFileSize, decodeLessons, LessonFileError } from "../../teaching/lab/lesson_file.ts";
 import { isPagePath, servePage } from "../../web/page.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -10,7 +15,6 @@ import { reportFailure } from "../failure.ts";
 import { flagsWithDefaults } from "../flags/common_flags.ts";
 import { listeningPorts } from "../flags/flag_value.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
-import { checkLessons, linkQuery, readLessons, writeLab } from "./lab_files.ts";
 
 const ip = "127.0.0.1";
 
@@ -19,6 +23,9 @@ const lessonsName = "lessons.txt";
 
 /** The port of the lab, unless it is taken. */
 const portDefault = 8040;
+
+/** A part of the lab's `index.html` in every release. */
+const labTitle = "<title>ring lab</title>";
 
 /** `ring lab`. */
 export const labCommand: Command = {
@@ -56,9 +63,7 @@ async function serveOrWrite(context: CommandContext, given: GivenFlags): Promise
   const server = await listen(port ?? portDefault, { isExact: port !== undefined, lessons });
   const { port: found } = server.address() as AddressInfo;
   const interrupted = Promise.withResolvers<void>();
-  for (const signal of ["SIGINT", "SIGTERM"] as const) {
-    Deno.addSignalListener(signal, () => interrupted.resolve());
-  }
+  onSignals(["SIGINT", "SIGTERM"], () => interrupted.resolve());
   const url = `http://${ip}:${found}/${lessons === undefined ? "" : linkQuery(lessonsName)}`;
   context.printAnswer(`lab ${url}`);
   context.printResult({ url });
@@ -100,4 +105,66 @@ async function sendLessons(response: ServerResponse, path: string): Promise<void
     reportFailure(error);
     response.writeHead(404).end();
   }
+}
+
+/** The part of the lab's address that adds the lessons in a file in the same folder. */
+function linkQuery(name: string): string {
+  return `?lessons=${encodeURIComponent(name)}`;
+}
+
+/**
+ * Reads a file of lessons.
+ *
+ * @throws {LocalError} if it cannot be read, or is too large.
+ */
+async function readLessons(path: string): Promise<Uint8Array> {
+  try {
+    const { isFile, size } = await Deno.stat(path);
+    if (!isFile) throw new LessonFileError("it is not a file");
+    assertFileSize(size);
+    return await Deno.readFile(path);
+  } catch (error) {
+    throw lessonsFailure(error, path);
+  }
+}
+
+/**
+ * Checks a file of lessons, as the page will.
+ *
+ * @throws {LocalError} with the first mistake.
+ */
+async function checkLessons(path: string): Promise<void> {
+  try {
+    decodeLessons(await readLessons(path));
+  } catch (error) {
+    throw lessonsFailure(error, path);
+  }
+}
+
+/**
+ * Writes the lab into a folder, with a copy of the lessons. Returns the link to it, relative to that folder.
+ *
+ * @throws {LocalError} if the folder cannot be written, or has another `index.html`.
+ */
+async function writeLab(folder: string, lessons: string | undefined): Promise<string> {
+  return await attemptAsync(`write the lab into ${JSON.stringify(folder)}`, async () => {
+    await Deno.mkdir(folder, { recursive: true });
+    const page = ignoring([Deno.errors.NotFound], () => Deno.readTextFileSync(join(folder, "index.html")));
+    if (page?.includes(labTitle) === false) {
+      throw new LocalError(`${JSON.stringify(folder)} has an index.html that is not the lab; choose a new folder`);
+    }
+    for (const name of ["index.html", "lab.css", "lab.js"] as const) {
+      await Deno.writeTextFile(join(folder, name), await browserFile(`lab/${name}`));
+    }
+    if (lessons === undefined) return "index.html";
+    await Deno.writeFile(join(folder, basename(lessons)), await readLessons(lessons));
+    return `index.html${linkQuery(basename(lessons))}`;
+  });
+}
+
+function lessonsFailure(error: unknown, path: string): unknown {
+  const what = `read the lessons in ${JSON.stringify(path)}`;
+  return error instanceof LessonFileError
+    ? new LocalError(`Cannot ${what}: ${error.message}`)
+    : localFailure(error, what);
 }

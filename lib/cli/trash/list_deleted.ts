@@ -60,18 +60,8 @@ export function deletedJson(
 ): JsonFields {
   const { command: id, ...origin } = originOf(deletion);
   const [written, deleted] = [stamp, deletion.stamp].map((stamp) => new Date(stampMillis(stamp)));
-  return {
-    name: placeOf(name) ?? name,
-    size,
-    sha256,
-    contentType,
-    stamp,
-    written,
-    deleted,
-    until: new Date(until),
-    id,
-    ...origin,
-  };
+  const times = { written, deleted, until: new Date(until) };
+  return { name: placeOf(name) ?? name, size, sha256, contentType, stamp, ...times, id, ...origin };
 }
 
 function describe({ record, deletion, until }: DeletedFile): readonly string[] {

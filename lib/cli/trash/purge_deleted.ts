@@ -1,5 +1,5 @@
 /** `ring purge --deleted` and `--older`, which never delete a file (`lib/files/trash/empty_trash.ts`). */
-import type { EmptyOptions } from "../../client/trash.ts";
+import type { EmptyOptions } from "../../client/options.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";

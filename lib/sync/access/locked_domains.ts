@@ -8,7 +8,7 @@ import type { Remote } from "../../client/remote.ts";
 import { rulePathOf } from "../../files/site/path_table.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { foldersAbove, headersName, isHeadersFile } from "../../protocol/records/name.ts";
-import { askSites } from "../sites.ts";
+import { askSites } from "../places.ts";
 import { namesText } from "../words.ts";
 import { PasswordRules, type Pending } from "./password_rules.ts";
 

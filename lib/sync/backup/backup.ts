@@ -13,10 +13,10 @@
  *
  * Not in a backup: files in buckets, keys, mounts, locks, previews, and older versions.
  */
-import { dirname, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { quotePath, quoteText } from "../../protocol/records/name.ts";
+import { isInternalFile, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
 import { readableNames } from "../../runtime/system/files.ts";
 import { type DiskRules, findDiskRules, pathOn } from "../folder/disk_paths.ts";
@@ -24,14 +24,13 @@ import { assertDiskMounted } from "../folder/known_disks.ts";
 import { privateListName, writePrivateList } from "../folder/private_list.ts";
 import { removePartsIn } from "../folder/part_files.ts";
 import { exists, removeIfExists } from "../folder/write_file.ts";
-import { localFailure } from "../local_error.ts";
+import { attemptAsync } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import { shellWord } from "../words.ts";
 import { BackupFolder, type BackupTally } from "./backup_folder.ts";
 import { type BackedFile, readBackupList, readHeading, readOrder } from "./backup_list.ts";
-import { protectKept } from "./backup_passwords.ts";
+import { protectKept } from "./backup_readers.ts";
 import { placeFiles } from "./backup_records.ts";
-import { describeCleanup } from "./cleanup.ts";
 import { findWanted, followMoves, keepFile, outdated } from "./comparison.ts";
 import { syncPaths } from "./disk_syncs.ts";
 import { Downloads } from "./downloads.ts";
@@ -40,10 +39,19 @@ import {
   assertNoCleanup,
   assertNoLinks,
   assertNothingLost,
+  describeCleanup,
   lockFolder,
   type Succession,
 } from "./guards.ts";
-import { beginBackup, closeFolder, finishBackup, listBackups, nextOrder, removeFolder } from "./kept_backups.ts";
+import {
+  beginBackup,
+  closeFolder,
+  finishBackup,
+  listBackups,
+  nextBackupIn,
+  nextOrder,
+  removeFolder,
+} from "./kept_backups.ts";
 import { findNextFiles, type NextFiles } from "./next_files.ts";
 import { expireReplaced, findMassOverwrite, keepReplaced } from "./replaced_files.ts";
 import { backupsToDelete, findHeld, readRotation, type RetentionFlags, type Rotation } from "./retention.ts";
@@ -79,18 +87,14 @@ export interface MadeBackup {
 }
 
 /** Makes a folder equal to the ring. Returns when the backup is on the disk. */
-export async function makeBackup(context: Remote & Report, options: BackupOptions): Promise<MadeBackup> {
-  try {
-    return await writeBackup(context, options);
-  } catch (cause) {
-    throw localFailure(cause, `back up to ${quotePath(options.folder)}`);
-  }
+export function makeBackup(context: Remote & Report, options: BackupOptions): Promise<MadeBackup> {
+  return attemptAsync(`back up to ${quotePath(options.folder)}`, () => writeBackup(context, options));
 }
 
 async function writeBackup(context: Remote & Report, options: BackupOptions): Promise<MadeBackup> {
   const { folder, yes, tally } = options;
   assertDiskMounted(folder);
-  await makeFolder(folder);
+  await attemptAsync(`create the folder ${quotePath(folder)}`, () => makeFolder(folder));
   using _lock = lockFolder(folder);
   const rotation = await readRotation(folder, options);
   if (rotation === undefined) {
@@ -116,15 +120,11 @@ async function writeBackup(context: Remote & Report, options: BackupOptions): Pr
 }
 
 async function makeFolder(path: string): Promise<void> {
-  try {
-    const parents: string[] = [];
-    for (let at = resolve(path); !exists(at) && at !== dirname(at); at = dirname(at)) parents.push(dirname(at));
-    await Deno.mkdir(path, { recursive: true, mode: folderMode });
-    // A folder that its user may not read cannot be synced.
-    for (const parent of parents) if (readableNames(parent).length > 0) await syncPaths(parent);
-  } catch (cause) {
-    throw localFailure(cause, `create the folder ${quotePath(path)}`);
-  }
+  const parents: string[] = [];
+  for (let at = resolve(path); !exists(at) && at !== dirname(at); at = dirname(at)) parents.push(dirname(at));
+  await Deno.mkdir(path, { recursive: true, mode: folderMode });
+  // A folder that its user may not read cannot be synced.
+  for (const parent of parents) if (readableNames(parent).length > 0) await syncPaths(parent);
 }
 
 /** The place of a backup among kept ones. */
@@ -170,7 +170,7 @@ class Backup {
     for (let [before, listings] = [first, 1];; listings++) {
       const last = { files: before, servers: this.#servers, folders: this.#sources };
       const next = await this.#context.ask((client) => findNextFiles(client, last));
-      const kept = await protectKept(next, { folder: this.#series?.last ?? this.#folder.path, before });
+      const kept = protectKept(next, { folder: this.#series?.last ?? this.#folder.path, before });
       const files = placeFiles([...kept, ...next.current], disk);
       if (!yes) this.#protectLast({ before: first, after: files }, next);
       if (this.#series === undefined) await this.#keepReplaced({ before, after: files });
@@ -266,4 +266,42 @@ class Backup {
     const heading = { order, servers: this.#servers, retention, held: held?.flatMap((path) => readOrder(path) ?? []) };
     await this.#folder.writeList(heading, this.#context);
   }
+}
+
+/** The changes of the next backup. */
+interface BackupPlan {
+  readonly next: NextFiles;
+  /** The files that it would fetch. */
+  readonly wanted: readonly BackedFile[];
+  /** The files, or with a retention the older backups, that it would delete. */
+  readonly deleted: readonly string[];
+  /** Present if several backups are kept. */
+  readonly rotation?: Rotation;
+}
+
+/** Plans the next backup in a folder. */
+export async function planBackup(
+  remote: Remote,
+  { folder, ...flags }: RetentionFlags & { readonly folder: string },
+): Promise<BackupPlan> {
+  const known = await readRotation(folder, flags);
+  const last = known?.last ?? folder;
+  const files = await readBackupList(last);
+  const { servers } = await readHeading(last);
+  const next = await remote.ask((client) => findNextFiles(client, { files: files ?? [], servers, folders: [last] }));
+  const isFile = ({ name }: BackedFile) => !isInternalFile(name);
+  const before = new Map(files?.filter(isFile).map((file) => [file.name, file]));
+  const wanted = next.current.filter(isFile).filter(({ name, sha256 }) => {
+    const known = before.get(name);
+    return known?.sha256 !== sha256 || known.isPending || !exists(join(last, known.path));
+  });
+  if (known !== undefined) {
+    if (known.last === undefined) return { next, wanted, deleted: [], rotation: known };
+    const holds = !flags.yes && describeCleanup(files ?? [], [...next.current, ...next.kept]) !== undefined;
+    const rotation = { ...known, held: holds ? [...known.held, last] : known.held };
+    const backups = [...listBackups(folder), nextBackupIn(folder, Date.now())];
+    return { next, wanted, deleted: backupsToDelete(backups, rotation), rotation };
+  }
+  for (const { name } of [...next.current, ...next.kept]) before.delete(name);
+  return { next, wanted, deleted: [...before.keys()] };
 }

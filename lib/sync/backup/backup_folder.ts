@@ -5,7 +5,7 @@ import { placeOf } from "../../protocol/internal_files/names.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import { type DiskRules, pathOn } from "../folder/disk_paths.ts";
 import { exists } from "../folder/write_file.ts";
-import { isMissing, localFailure } from "../local_error.ts";
+import { attempt, ifThere, localFailure, succeeds } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import { type BackedFile, type Heading, writeBackupList } from "./backup_list.ts";
 import { syncPaths } from "./disk_syncs.ts";
@@ -54,21 +54,10 @@ export class BackupFolder {
   /** Removes a file, and the folders that are empty then. */
   remove(path: string): void {
     this.noteChanged(dirname(path));
-    try {
-      Deno.removeSync(this.pathOf(path));
-    } catch (error) {
-      if (!isMissing(error)) {
-        throw localFailure(error, `delete ${quotePath(this.pathOf(path))}`);
-      }
-    }
-    for (let parent = dirname(path); parent !== "."; parent = dirname(parent)) {
-      try {
-        Deno.removeSync(this.pathOf(parent));
-      } catch {
-        // It has other files.
-        return;
-      }
-    }
+    attempt(`delete ${quotePath(this.pathOf(path))}`, () => ifThere(() => Deno.removeSync(this.pathOf(path))));
+    // Stops at the first folder that has other files.
+    let parent = dirname(path);
+    while (parent !== "." && succeeds(() => Deno.removeSync(this.pathOf(parent)))) parent = dirname(parent);
   }
 
   /** Creates the folders that are empty in the ring. */
@@ -95,8 +84,8 @@ export class BackupFolder {
    * Syncs the files, and then writes the list. One sync of each file when it arrives would take several times as long.
    */
   async writeList(heading: Heading, report: Report): Promise<void> {
-    const progress = report.progress("save", { totalBytes: 0, totalFiles: this.#unsynced.size });
-    await syncPaths(this.path, { paths: this.#unsynced, progress }).finally(() => progress.clear());
+    using progress = report.progress("save", { totalBytes: 0, totalFiles: this.#unsynced.size });
+    await syncPaths(this.path, { paths: this.#unsynced, progress });
     this.#unsynced.clear();
     await writeBackupList(this.path, this.files.values(), heading);
   }
@@ -104,10 +93,5 @@ export class BackupFolder {
 
 /** The facts of the thing at a path; `undefined` if there is none. */
 export function statOf(path: string): Deno.FileInfo | undefined {
-  try {
-    return Deno.lstatSync(path);
-  } catch (error) {
-    if (isMissing(error)) return undefined;
-    throw localFailure(error, `read ${quotePath(path)}`);
-  }
+  return attempt(`read ${quotePath(path)}`, () => ifThere(() => Deno.lstatSync(path)));
 }

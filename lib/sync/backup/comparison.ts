@@ -21,17 +21,14 @@ export async function findWanted(
   const known = new Map(before.map((file) => [file.path, file]));
   const wanted: BackedFile[] = [];
   // After an interrupted backup, this reads all files.
-  const progress = report.progress("compare", { totalBytes: 0, totalFiles: files.length });
-  try {
-    for (const file of files) {
-      const found = await findFile(folder, { file, known: known.get(file.path) });
-      folder.files.set(file.name, found ?? { ...file, isPending: true });
-      if (found === undefined) wanted.push(file);
-      progress.addFile();
-    }
-  } finally {
-    progress.clear();
+  using progress = report.progress("compare", { totalBytes: 0, totalFiles: files.length });
+  for (const file of files) {
+    const found = await findFile(folder, { file, known: known.get(file.path) });
+    folder.files.set(file.name, found ?? { ...file, isPending: true });
+    if (found === undefined) wanted.push(file);
+    progress.addFile();
   }
+
   return wanted;
 }
 

@@ -1,6 +1,6 @@
 /** Downloads the files that a backup lacks, while others may change them in the ring. */
 import type { Remote } from "../../client/remote.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { isNotFound, RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quotePath, quoteText } from "../../protocol/records/name.ts";
@@ -60,27 +60,17 @@ export class Downloads {
   /** Gets files. If others change some of them meanwhile, gets those again. */
   async get(wanted: readonly BackedFile[]): Promise<void> {
     const totalBytes = wanted.reduce((sum, { size }) => sum + size, 0);
-    const progress = this.#context.progress("get", { totalBytes, totalFiles: wanted.length });
-    try {
-      await this.#receiveSmall(wanted.filter(({ text }) => text === undefined), progress);
-      const rest: readonly BackedFile[] = wanted.filter(({ name }) => this.#folder.files.get(name)?.isPending);
-      for (let [files, rounds] = [rest, 1]; files.length > 0; rounds++) {
-        const changed = await this.#receive(files, progress);
-        if (rounds === roundsMax) {
-          for (const { name } of changed) {
-            this.#tally.fail(
-              { name },
-              new LocalError(
-                `${quoteText(name)} was not backed up, as it changed during each download. Back up again later`,
-              ),
-            );
-          }
-          return;
-        }
-        files = await this.#lookAgain(changed);
+    using progress = this.#context.progress("get", { totalBytes, totalFiles: wanted.length });
+    await this.#receiveSmall(wanted.filter(({ text }) => text === undefined), progress);
+    const rest: readonly BackedFile[] = wanted.filter(({ name }) => this.#folder.files.get(name)?.isPending);
+    for (let [files, rounds] = [rest, 1]; files.length > 0; rounds++) {
+      const changed = await this.#receive(files, progress);
+      if (rounds === roundsMax) {
+        const reason = "was not backed up, as it changed during each download. Back up again later";
+        for (const { name } of changed) this.#tally.fail({ name }, new LocalError(`${quoteText(name)} ${reason}`));
+        return;
       }
-    } finally {
-      progress.clear();
+      files = await this.#lookAgain(changed);
     }
   }
 
@@ -140,7 +130,7 @@ export class Downloads {
           this.#folder.files.set(file.name, { ...file, stamp, isPending: true });
         }
       } catch (error) {
-        if (error instanceof RingError && error.kind === "notFound") this.#gone.push(file);
+        if (isNotFound(error)) this.#gone.push(file);
         else this.#failToSave(file, error);
       }
     }

@@ -1,14 +1,19 @@
-/** The checks that keep a backup from harming other files, or the last backup. Each throws a {@linkcode LocalError}. */
+/** The checks that keep a backup from harming other files, or the last backup. They throw a {@linkcode LocalError}. */
 import { hash } from "node:crypto";
+import { isHashedName } from "../../protocol/records/hashed_name.ts";
 import { foldersOf, quotePath, quoteText } from "../../protocol/records/name.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 import { realPath, userFolder } from "../../runtime/system/files.ts";
 import { system } from "../../runtime/system/system.ts";
 import { LocalError } from "../local_error.ts";
+import { isDrasticDeletion } from "../plan.ts";
 import { shellWord } from "../words.ts";
 import { type BackupFolder, statOf } from "./backup_folder.ts";
 import type { BackedFile } from "./backup_list.ts";
-import { describeCleanup } from "./cleanup.ts";
 import { listBackups } from "./kept_backups.ts";
+
+/** Fewer files may be replaced by others without a question, such as the daily dumps of a database. */
+const replacedMin = 4;
 
 /** The folders that Linux, macOS and Windows create at the top of an empty disk. */
 const newDiskFolders: ReadonlySet<string> = new Set([
@@ -81,4 +86,20 @@ export function assertNoLinks(folder: BackupFolder, files: readonly BackedFile[]
   const link = new Set(paths).values().find((path) => statOf(folder.pathOf(path))?.isSymlink);
   if (link === undefined) return;
   throw new LocalError(`Cannot back up to ${quotePath(folder.pathOf(link))}: it is a symbolic link; remove it`);
+}
+
+/**
+ * Describes the loss if most files were deleted, also if the ring has others instead: perhaps the wrong folder was
+ * deployed. Renamed files are not lost, and neither are the assets of a site's earlier build.
+ */
+export function describeCleanup(before: readonly BackedFile[], after: readonly BackedFile[]): string | undefined {
+  const [old = [], files = []] = [before, after].map((list) => list.filter(({ text }) => text === undefined));
+  const known = new Set(files.flatMap(({ name, sha256 }) => [name, sha256]));
+  const lost = old.filter(({ name, sha256 }) => !known.has(name) && !known.has(sha256) && !isHashedName(name));
+  const isDrastic = (deleted: number) =>
+    isDrasticDeletion({ deleted, ringFiles: old.length, localFiles: files.length });
+  const hasShrunk = isDrastic(old.length - files.length);
+  if (!hasShrunk && !(lost.length >= replacedMin && isDrastic(lost.length))) return undefined;
+  const loss = hasShrunk ? `only ${numberText(files.length)}` : `lacks ${numberText(lost.length)} of them`;
+  return `it has ${countText(old.length, "file")}, and the ring ${loss}`;
 }

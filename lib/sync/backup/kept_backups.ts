@@ -14,8 +14,9 @@
 import { basename, dirname, join } from "node:path";
 import { logger } from "../../runtime/log.ts";
 import { quotePath } from "../../protocol/records/name.ts";
+import { ifFound } from "../../storage/system/data_directory.ts";
 import { exists } from "../folder/write_file.ts";
-import { LocalError, localFailure } from "../local_error.ts";
+import { attempt, LocalError } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import { dateText } from "../words.ts";
 import { backupListName, readBackupList, readHeading, readOrder, writeBackupList } from "./backup_list.ts";
@@ -32,14 +33,12 @@ const backupNames = /^\d{4}-\d\d-\d\d_\d\d-\d\d-\d\d$/;
 
 /** The kept backups in a folder, the oldest first. Their names do not decide, as clocks and time zones change. */
 export function listBackups(folder: string): readonly string[] {
-  try {
+  return attempt(`read the folder ${quotePath(folder)}`, () => {
     const paths = [...Deno.readDirSync(folder)].filter(({ name, isDirectory }) => isDirectory && backupNames.test(name))
       .map(({ name }) => join(folder, name)).filter(isBackup).sort();
     const orders = new Map(paths.map((path) => [path, readOrder(path) ?? 0]));
     return paths.sort((a, b) => (orders.get(a) ?? 0) - (orders.get(b) ?? 0));
-  } catch (error) {
-    throw localFailure(error, `read the folder ${quotePath(folder)}`);
-  }
+  });
 }
 
 /** Whether a folder is one of the dated backups that `--keep` makes. */
@@ -98,13 +97,9 @@ export async function beginBackup(folder: string, report: Pick<Report, "warn">):
     const parent = dirname(path);
     if (!folders.has(parent)) Deno.mkdirSync(join(incomplete, parent), { recursive: true });
     folders.add(parent);
-    try {
-      Deno.linkSync(join(last, path), join(incomplete, path));
-    } catch (error) {
-      // Somebody has deleted it from the last backup.
-      if (error instanceof Deno.errors.NotFound) continue;
-      throw localFailure(error, `link ${quotePath(join(last, path))} into the next backup`);
-    }
+    // Somebody may have deleted it from the last backup.
+    const link = () => ifFound(() => Deno.linkSync(join(last, path), join(incomplete, path)));
+    attempt(`link ${quotePath(join(last, path))} into the next backup`, link);
   }
   return incomplete;
 }
@@ -158,11 +153,5 @@ function nameAt(time: number): string {
 
 /** Deletes a folder with all its files, if it exists. */
 export function removeFolder(path: string): void {
-  try {
-    Deno.removeSync(path, { recursive: true });
-  } catch (error) {
-    if (!(error instanceof Deno.errors.NotFound)) {
-      throw localFailure(error, `delete ${quotePath(path)}`);
-    }
-  }
+  attempt(`delete ${quotePath(path)}`, () => ifFound(() => Deno.removeSync(path, { recursive: true })));
 }

@@ -1,8 +1,13 @@
 /** Obstacles: the parts of a local folder that a deploy cannot upload. They stop it if visitors can read the folder. */
-import { namesText, printable } from "../../protocol/records/name.ts";
+import { isPublished } from "../../protocol/internal_files/privacy.ts";
+import { hasWeb } from "../../protocol/internal_files/visited_folder.ts";
+import { basename } from "node:path";
+import type { Remote } from "../../client/remote.ts";
+import { isHeadersFile, isWithin, namesText, printable } from "../../protocol/records/name.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
-import { hasRules, type NamedFailure } from "../folder/local_files.ts";
+import { hasRules, type LocalFiles, type NamedFailure } from "../folder/local_files.ts";
 import { repairAdvice } from "../local_error.ts";
+import { findPrivateAbove } from "../public_places.ts";
 import type { WantedDeploy } from "./observe.ts";
 
 /** A file, a folder or a link that stops a deploy. */
@@ -32,4 +37,30 @@ export function describeObstacles(
 /** A line of `.ringignore` for a path. `?` stands for each character that has a meaning there, or cannot be typed. */
 function lineFor(path: string): string {
   return `/${printable(path.normalize().replace(/[\\*[\]\ufffd\p{Cc}\p{Cf}]| $/gu, "?"))}`;
+}
+
+/**
+ * Finds the `_headers` that cannot be read, although visitors could read the other files of their folder.
+ *
+ * @param prefix The folder of the ring that gets the files which the command names one by one.
+ */
+export async function findUnreadableHeaders(
+  remote: Remote,
+  { found, prefix = "" }: { readonly found: LocalFiles; readonly prefix?: string | undefined },
+): Promise<readonly NamedFailure[]> {
+  const named = found.wrong.map((failure) => ({ ...failure, name: prefix + basename(failure.path) }));
+  const result: NamedFailure[] = [];
+  for (const file of [...found.unreadable, ...named].filter(({ name }) => isHeadersFile(name))) {
+    const folder = file.name.slice(0, file.name.lastIndexOf("/") + 1);
+    const ruled = found.files.filter(({ name }) =>
+      name.startsWith(folder) && !found.places.some((place) => isWithin(name.normalize(), place))
+    );
+    const isVisited = ruled.length > 0 && await remote.ask(async (client) => {
+      const status = await client.status();
+      const isOpen = hasWeb(status) && ruled.some(({ name }) => isPublished(status, name));
+      return isOpen && await findPrivateAbove(client, folder) === undefined;
+    });
+    if (isVisited) result.push(file);
+  }
+  return result;
 }

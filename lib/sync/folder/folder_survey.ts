@@ -8,6 +8,7 @@
  * - goes on after a folder that it may not read, and
  * - is not blocked by a named pipe (`watcher_thread.ts`).
  */
+import { ignoring } from "../../runtime/errors.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { isMissing } from "../local_error.ts";
 
@@ -110,10 +111,6 @@ export function listFolders(
  * The facts of the thing at a path; `undefined` if it is gone, or cannot be read. By default, does not follow a link.
  */
 export function infoOf(path: string, stat = Deno.lstatSync): Deno.FileInfo | undefined {
-  try {
-    return stat(path);
-  } catch {
-    // The command that reads the files reports the error.
-    return undefined;
-  }
+  // The command that reads the files reports the error.
+  return ignoring([Error], () => stat(path));
 }

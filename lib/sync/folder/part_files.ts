@@ -10,6 +10,8 @@ import { dirname, join } from "node:path";
 import { RingError } from "../../client/ring_error.ts";
 import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quotePath } from "../../protocol/records/name.ts";
+import { onSignals } from "../../runtime/signals.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { writeAll, writeAllSync } from "../../runtime/write_all.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { assertSyncUnsupported } from "../../runtime/system/files.ts";
@@ -77,11 +79,8 @@ function areInOneFolder(one: string, other: string): boolean {
 
 /** Returns `false` if another process has locked the file. */
 function tryLock(file: Deno.FsFile): boolean {
-  try {
-    return file.tryLockSync(true);
-  } catch {
-    return true; // some network disks have no locks
-  }
+  // Some network disks have no locks.
+  return ignoring([Error], () => file.tryLockSync(true)) ?? true;
 }
 
 /** Moves the part of a download that was killed to `kept`, unless a larger one is there. */
@@ -131,18 +130,11 @@ export function removeAtInterrupt(
   partPath: () => string | undefined,
   keptPath: () => string | undefined = () => undefined,
 ): Disposable {
-  const interrupt = () => {
+  return onSignals(["SIGINT", "SIGTERM"], () => {
     const [path, kept] = [partPath(), keptPath()];
     if (path !== undefined) removePart(kept && !exists(path) ? growingPathOf(kept) : path, kept);
     Deno.exit(interruptedExitCode);
-  };
-  const signals = ["SIGINT", "SIGTERM"] as const;
-  for (const signal of signals) Deno.addSignalListener(signal, interrupt);
-  return {
-    [Symbol.dispose]() {
-      for (const signal of signals) Deno.removeSignalListener(signal, interrupt);
-    },
-  };
+  });
 }
 
 interface SaveOptions {

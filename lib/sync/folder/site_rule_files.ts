@@ -7,6 +7,7 @@ import { headersProblem, headersTooLarge, SiteHeaders } from "../../files/site/s
 import { headersName, isHeadersFile, quotePath } from "../../protocol/records/name.ts";
 import type { Readers } from "../../protocol/requests.ts";
 import { sizeText } from "../../runtime/counts.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { decodeText } from "../../runtime/text.ts";
 import { LocalError } from "../local_error.ts";
 import type { LocalFile } from "./local_files.ts";
@@ -77,10 +78,6 @@ export function readHeaders({ path, size }: LocalFile): SiteHeaders | undefined 
 
 /** Reads a local file; `undefined` if that fails. */
 export function readFile(path: string): Uint8Array | undefined {
-  try {
-    return Deno.readFileSync(path);
-  } catch {
-    // The upload reports the error.
-    return undefined;
-  }
+  // The upload reports the error.
+  return ignoring([Error], () => Deno.readFileSync(path));
 }

@@ -7,6 +7,7 @@ import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import { realPath } from "../../runtime/system/files.ts";
 import { type Clock, systemClock } from "../../runtime/clock.ts";
+import { ifFound } from "../../storage/system/data_directory.ts";
 import { LocalError } from "../local_error.ts";
 import { ignoreFileName } from "./excluded_files.ts";
 import type { FolderEvent, WatchFs } from "./folder_events.ts";
@@ -171,13 +172,10 @@ export class WatchedFolder implements Disposable {
     }
     if (id === undefined) return;
     if (this.#current === undefined) {
-      try {
-        this.#current = this.#open();
-      } catch (error) {
-        // The folder has gone again.
-        if (error instanceof Deno.errors.NotFound) return;
-        throw error;
-      }
+      const current = ifFound(() => this.#open());
+      // The folder has gone again.
+      if (current === undefined) return;
+      this.#current = current;
       this.#noteChange();
     }
     await this.#scan(this.#current);

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { quotePath } from "../../protocol/records/name.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { writeAllSync } from "../../runtime/write_all.ts";
-import { isMissing, LocalError, localFailure } from "../local_error.ts";
+import { attempt, attemptAsync, ifThere, LocalError, localFailure } from "../local_error.ts";
 import { pathOn, systemRules } from "./disk_paths.ts";
 import { DiskSpellings } from "./disk_spellings.ts";
 
@@ -27,23 +27,13 @@ export async function outputOf(path: string, name: string): Promise<string> {
  */
 export async function findOutput(path: string, name: string): Promise<string> {
   const output = await outputOf(path, name);
-  if (path.endsWith("/")) {
-    try {
-      await Deno.mkdir(path, { recursive: true });
-    } catch (error) {
-      throw localFailure(error, `write ${quotePath(output)}`);
-    }
-  }
+  if (path.endsWith("/")) await attemptAsync(`write ${quotePath(output)}`, () => Deno.mkdir(path, { recursive: true }));
   return output;
 }
 
-async function isFolder(path: string): Promise<boolean> {
-  try {
-    return (await Deno.stat(path)).isDirectory;
-  } catch {
-    // Writing the file reports the error.
-    return false;
-  }
+function isFolder(path: string): Promise<boolean> {
+  // Writing the file reports the error.
+  return Deno.stat(path).then(({ isDirectory }) => isDirectory, () => false);
 }
 
 /**
@@ -66,13 +56,7 @@ export async function findTarget(path: string): Promise<{ path: string; replace:
 
 /** Whether there is anything at a path. */
 export function exists(path: string): boolean {
-  try {
-    Deno.lstatSync(path);
-    return true;
-  } catch (error) {
-    if (isMissing(error)) return false;
-    throw error;
-  }
+  return ifThere(() => Deno.lstatSync(path)) !== undefined;
 }
 
 /** Deletes a file, if it is there. */
@@ -87,7 +71,7 @@ export function removeIfExists(path: string): void {
  */
 export function writePrivateFile(path: string, text: string): void {
   const temporary = `${path}.${randomBytes(8).toString("hex")}`;
-  try {
+  attempt(`write ${quotePath(path)}`, () => {
     Deno.mkdirSync(dirname(path), { recursive: true, mode: privateFolderMode });
     const file = Deno.openSync(temporary, { write: true, createNew: true, mode: privateFileMode });
     // Not `using`: the library contains this function, and Node 20 could not parse it.
@@ -99,9 +83,7 @@ export function writePrivateFile(path: string, text: string): void {
       file.close();
     }
     Deno.renameSync(temporary, path);
-  } catch (error) {
-    throw localFailure(error, `write ${quotePath(path)}`);
-  }
+  });
 }
 
 /** Errors that mean that the file does not exist. If the folder is unusable, a later access reports that. */
@@ -113,10 +95,5 @@ const missingErrors = [Deno.errors.NotFound, Deno.errors.NotADirectory, Deno.err
  * @throws {LocalError} if it cannot be read.
  */
 export function readPrivateFile(path: string): string | undefined {
-  try {
-    return Deno.readTextFileSync(path);
-  } catch (error) {
-    if (missingErrors.some((missing) => error instanceof missing)) return undefined;
-    throw localFailure(error, `read ${quotePath(path)}`);
-  }
+  return attempt(`read ${quotePath(path)}`, () => ignoring(missingErrors, () => Deno.readTextFileSync(path)));
 }

@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { isNotFound, RingError } from "../../client/ring_error.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { nameError, quoteText } from "../../protocol/records/name.ts";
 import type { FileAnswer } from "../../protocol/requests.ts";
@@ -40,7 +40,7 @@ export async function moveFile(move: SingleMove): Promise<Pick<FileAnswer, "copi
       return await client.delete(newest.name, { replaces: newest.stamp });
     } catch (error) {
       const isChanged = error instanceof RingError && error.kind === "conflict";
-      const isGone = error instanceof RingError && error.kind === "notFound";
+      const isGone = isNotFound(error);
       if (isGone) return {};
       if (!isChanged) throw error;
       // Somebody else has changed it since it was read, so the copy is outdated. Or the server refuses to delete it.

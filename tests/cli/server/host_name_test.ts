@@ -1,6 +1,6 @@
 /** The name of a server without `--name`. */
 import { assertEquals } from "@std/assert";
-import { hostNameAt } from "../../../lib/cli/server/host_name.ts";
+import { hostNameAt } from "../../../lib/sync/host_name.ts";
 import { needs } from "../../support/permission.ts";
 
 Deno.test({

@@ -13,7 +13,7 @@ import type { Clock } from "../../../runtime/clock.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { readableNames } from "../../../runtime/system/files.ts";
 import { exists } from "../../folder/write_file.ts";
-import { isMissing } from "../../local_error.ts";
+import { ifThere, succeeds } from "../../local_error.ts";
 import { namesText } from "../../words.ts";
 import { AsideDatabases } from "../databases/aside_databases.ts";
 import { internalFolder } from "../notice/local_tree.ts";
@@ -208,22 +208,14 @@ export class AsideFiles {
   /** Removes the empty folders above the path of a copy. */
   #removeEmptied(path: string): void {
     for (let folder = dirname(path); folder.length > this.#path.length; folder = dirname(folder)) {
-      try {
-        Deno.removeSync(folder);
-      } catch {
-        return; // it is not empty
-      }
+      // Fails if it is not empty.
+      if (!succeeds(() => Deno.removeSync(folder))) return;
     }
   }
 }
 
 function isFile(path: string): boolean {
-  try {
-    return !Deno.lstatSync(path).isDirectory;
-  } catch (error) {
-    if (isMissing(error)) return false;
-    throw error;
-  }
+  return ifThere(() => Deno.lstatSync(path))?.isDirectory === false;
 }
 
 /** The copies in a folder of a day whose names begin with `prefix`, which is empty or ends in a slash. */

@@ -14,13 +14,14 @@ import { foldersOf } from "../../../protocol/records/name.ts";
 import { databaseEndings } from "../../../protocol/records/sqlite_files.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import type { Clock } from "../../../runtime/clock.ts";
+import { ignoring } from "../../../runtime/errors.ts";
 import { assertSyncUnsupported, isSystemError, readableNames, syncPath } from "../../../runtime/system/files.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { isShare } from "../../folder/folder_watcher.ts";
 import { mayCloseIn, setgidBit } from "../../folder/owner_only.ts";
 import { isPartName, keptPathIn, removePartsIn } from "../../folder/part_files.ts";
 import { exists, removeIfExists } from "../../folder/write_file.ts";
-import { isMissing, LocalError, localFailure } from "../../local_error.ts";
+import { ifThere, isMissing, LocalError, localFailure, succeeds } from "../../local_error.ts";
 import { FileChangedError } from "../../send/put_file.ts";
 import type { DatabaseFile } from "../databases/aside_databases.ts";
 import { type FileFacts, sizeAndDate } from "../note/state.ts";
@@ -79,11 +80,8 @@ export function prepareDisk(root: string): DiskTraits {
   const probe = `${folder}/a`;
   Deno.writeTextFileSync(probe, "");
   const keepsModes = [0o700, 0o600].every((mode) => {
-    try {
-      Deno.chmodSync(probe, mode);
-    } catch {
-      return false; // some disks refuse it, others ignore it
-    }
+    // Some disks refuse it, others ignore it.
+    if (!succeeds(() => Deno.chmodSync(probe, mode))) return false;
     return ((Deno.statSync(probe).mode ?? 0) & 0o100) === (mode & 0o100);
   });
   const ignoresCase = exists(`${folder}/A`);
@@ -103,12 +101,7 @@ export function guessDisk(root: string): DiskTraits {
 
 /** Gives a file a second name. Returns whether that was possible: FAT has no links. */
 function tryLink(path: string, link: string): boolean {
-  try {
-    Deno.linkSync(path, link);
-    return true;
-  } catch {
-    return false;
-  }
+  return succeeds(() => Deno.linkSync(path, link));
 }
 
 /** Changes the files of one folder. */
@@ -304,14 +297,10 @@ export class FolderWriter {
     } catch (error) {
       throw nameFailure(error, name);
     }
-    try {
-      // Only the change time is read now: a program may have written into the file already.
-      return { ...facts, changed: factsOf(Deno.lstatSync(target)).changed };
-    } catch (error) {
-      // A program has moved or deleted the file already. The file counts as placed, so that it does not come back.
-      if (isMissing(error)) return facts;
-      throw error;
-    }
+    // Only the change time is read now: a program may have written into the file already. If it has moved or deleted
+    // the file, that still counts as placed, so that it does not come back.
+    const info = ifThere(() => Deno.lstatSync(target));
+    return info === undefined ? facts : { ...facts, changed: factsOf(info).changed };
   }
 
   /** Gives a file the executable bit of a record, if it still has these facts. Returns its new facts. */
@@ -330,12 +319,8 @@ export class FolderWriter {
     if (!this.#tree.traits.keepsModes) return;
     const { gid, mode } = Deno.lstatSync(isNew ? dirname(target) : target);
     if ((isNew && ((mode ?? 0) & setgidBit) === 0) || Deno.lstatSync(path).gid === gid) return;
-    try {
-      Deno.chownSync(path, null, gid);
-    } catch (error) {
-      // The user is no member of that group.
-      if (!(error instanceof Deno.errors.PermissionDenied)) throw error;
-    }
+    // The user may be no member of that group.
+    ignoring([Deno.errors.PermissionDenied], () => Deno.chownSync(path, null, gid));
   }
 
   /** Gives `path` the permissions of `like`, and the executable bit of `record`. */
@@ -355,13 +340,8 @@ export class FolderWriter {
 
   /** Removes a folder if it is empty. Returns whether it has. */
   removeFolder(name: string): boolean {
-    try {
-      // Without the slash, a file that has just taken its place would be removed.
-      Deno.removeSync(`${this.#tree.pathOf(name)}/`);
-      return true;
-    } catch {
-      return false; // it is not empty
-    }
+    // Fails if it is not empty. Without the slash, a file that has just taken its place would be removed.
+    return succeeds(() => Deno.removeSync(`${this.#tree.pathOf(name)}/`));
   }
 
   /** Makes the entries of a folder durable, if it is still there. */

@@ -13,13 +13,14 @@ import pLimit from "p-limit";
 import process from "node:process";
 import { dirname } from "node:path";
 import type { FileRecord } from "../../../ring/file_record.ts";
+import { ignoring } from "../../../runtime/errors.ts";
 import { syncPath } from "../../../runtime/system/files.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { syncDirectory } from "../../../storage/system/data_directory.ts";
 import { randomId } from "../../../storage/store.ts";
 import { hashFile } from "../../folder/read_file.ts";
 import { exists } from "../../folder/write_file.ts";
-import { isMissing, LocalError, localFailure } from "../../local_error.ts";
+import { ifThere, isMissing, LocalError, localFailure } from "../../local_error.ts";
 
 /** Smaller files are transferred as usual, in bytes. */
 const copiedBytesMin = 1024 * 1024;
@@ -128,11 +129,6 @@ function sharingDiskOf(folder: string): string | undefined {
 
 /** Whether there is something at a path that this user may read. */
 function isReadable(path: string): boolean {
-  try {
-    Deno.openSync(path).close();
-    return true;
-  } catch (error) {
-    if (isMissing(error) || error instanceof Deno.errors.PermissionDenied) return false;
-    throw error;
-  }
+  using file = ignoring([Deno.errors.PermissionDenied], () => ifThere(() => Deno.openSync(path)));
+  return file !== undefined;
 }

@@ -6,6 +6,7 @@
  * files.
  */
 import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
+import { ignoring } from "../../../runtime/errors.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { infoOf } from "../../folder/folder_survey.ts";
 import { isOwnerOnly } from "../../folder/owner_only.ts";
@@ -124,13 +125,8 @@ export class LocalTree {
 
   /** The facts of a file; `undefined` if there is none, or it cannot be read. */
   findFacts(name: string): FileFacts | undefined {
-    try {
-      const found = this.look(name);
-      return found.type === "file" ? found.facts : undefined;
-    } catch (error) {
-      if (!(error instanceof LocalError)) throw error;
-      return undefined;
-    }
+    const found = ignoring([LocalError], () => this.look(name));
+    return found?.type === "file" ? found.facts : undefined;
   }
 
   /** Whether only its owner may read a file; `undefined` if the disk keeps no permissions, or the file is gone. */
@@ -146,13 +142,9 @@ export class LocalTree {
 
   /** Whether a folder is absent, and nothing is in the way of creating it. */
   isFree(folder: string): boolean {
-    try {
-      const unknown = [...foldersOf(folder), folder].values().filter((name) => !this.#folders.has(name));
-      return unknown.map((name) => this.look(name).type).find((type) => type !== "folder") === "absent";
-    } catch (error) {
-      if (!(error instanceof LocalError)) throw error;
-      return false;
-    }
+    const unknown = [...foldersOf(folder), folder].values().filter((name) => !this.#folders.has(name));
+    const types = unknown.map((name) => this.look(name).type);
+    return ignoring([LocalError], () => types.find((type) => type !== "folder")) === "absent";
   }
 
   /** Runs `ask`, which gives a file a new change time, and changes nothing else. The file keeps its facts. */

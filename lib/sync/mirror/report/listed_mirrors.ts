@@ -1,6 +1,6 @@
 /** Reads the list of mirrors from a server. */
 import type { RingClient } from "../../../client/client.ts";
-import { RingError } from "../../../client/ring_error.ts";
+import { unlessFailed } from "../../../client/ring_error.ts";
 import {
   currentList,
   decodeMirrorList,
@@ -15,12 +15,7 @@ import { readText } from "../../ring_files.ts";
 export async function readMirrorList(client: RingClient, { id, members }: StatusAnswer): Promise<MirrorList> {
   const hasAllFiles = members.some((member) => member.id === id && member.status === "alive");
   if (!hasAllFiles || client.secret?.user !== undefined) return emptyMirrorList;
-  try {
-    const text = await readText(client, internalNames.mirrors);
-    return currentList(decodeMirrorList(text), { members, now: Date.now() });
-  } catch (error) {
-    // The status of the servers matters most when they cannot serve files.
-    if (error instanceof RingError) return emptyMirrorList;
-    throw error;
-  }
+  // The status of the servers matters most when they cannot serve files.
+  const text = await unlessFailed(readText(client, internalNames.mirrors));
+  return text === undefined ? emptyMirrorList : currentList(decodeMirrorList(text), { members, now: Date.now() });
 }

@@ -5,7 +5,7 @@
 import { randomUUID } from "node:crypto";
 import { addAbortListener } from "node:events";
 import type { RingClient } from "../../../client/client.ts";
-import { RingError } from "../../../client/ring_error.ts";
+import { unlessFailed } from "../../../client/ring_error.ts";
 import { optional } from "../../../protocol/field.ts";
 import {
   fitText,
@@ -139,13 +139,8 @@ export async function reportFolderGone(
   };
   const aborted = Promise.withResolvers<boolean>();
   using _ = addAbortListener(signal, () => aborted.resolve(false));
-  try {
-    const sent = remote.ask((client) => client.watch(prefix, "", { mirror }));
-    return await Promise.race([sent.then(() => true), aborted.promise]);
-  } catch (error) {
-    if (error instanceof RingError) return false;
-    throw error;
-  }
+  const sent = remote.ask((client) => client.watch(prefix, "", { mirror }));
+  return await unlessFailed(Promise.race([sent.then(() => true), aborted.promise])) ?? false;
 }
 
 function isSame(a: MirrorReport, b: MirrorReport | undefined): boolean {

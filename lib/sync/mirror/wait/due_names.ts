@@ -6,6 +6,7 @@ import pLimit from "p-limit";
 import { hash } from "node:crypto";
 import { basename } from "node:path";
 import { foldersOf, nameError, parentOf } from "../../../protocol/records/name.ts";
+import { ignoring } from "../../../runtime/errors.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { forEachInTurns, Turns } from "../../../runtime/turn.ts";
 import { exclusionLines, exclusionSentence, reasonText } from "../../folder/excluded_files.ts";
@@ -414,15 +415,10 @@ export class DueNames {
   /** Whether a person sees a file below a folder. `rm -rf *` leaves the hidden ones. */
   #hasVisibleFile(folder: string): boolean {
     const { tree, selection } = this.#parts;
-    try {
-      return tree.list(folder).some(({ name, isDirectory }) =>
-        !basename(name).startsWith(".") && (isDirectory ? this.#hasVisibleFile(name) : !selection.isLitter(name))
-      );
-    } catch (error) {
-      // The search for files reports a folder that cannot be read.
-      if (error instanceof LocalError) return false;
-      throw error;
-    }
+    const isVisible = ({ name, isDirectory }: { name: string; isDirectory: boolean }) =>
+      !basename(name).startsWith(".") && (isDirectory ? this.#hasVisibleFile(name) : !selection.isLitter(name));
+    // The search for files reports a folder that cannot be read.
+    return ignoring([LocalError], () => tree.list(folder).some(isVisible)) ?? false;
   }
 }
 
