@@ -4,9 +4,15 @@
  */
 import type { Replies, Undone } from "../protocol/http_replies.ts";
 import { commandId } from "../protocol/records/command_id.ts";
+import { ignoring } from "../runtime/errors.ts";
 import { logIn } from "./login/log_in.ts";
 import { urlWith } from "./read_json.ts";
 import { inPageWords } from "./reasons.ts";
+/**
+ * How many requests run at the same time. The browser allows six connections to a server, and the stream of events
+ * needs one.
+ */
+export const parallelMax = 3;
 
 /** The result of an action, for a message with Undo. */
 export interface Done {
@@ -55,10 +61,7 @@ export function beginCommand(what: string): { id: string; headers: { "Ring-Comma
  *
  * @param options a dry run changes nothing, and returns the same numbers
  */
-export function undoCommand(
-  id: string,
-  { isDryRun = false }: { isDryRun?: boolean } = {},
-): Promise<ChangedBack> {
+export function undoCommand(id: string, { isDryRun = false } = {}): Promise<ChangedBack> {
   return changeBack("undo", { id, ...(isDryRun ? { "dry-run": "" } : {}) }, { what: `undo ${id}` });
 }
 
@@ -167,11 +170,7 @@ export function takeLinkNews(): string {
 
 /** @param text of the answer */
 export function reasonIn(status: number, text: string): string {
-  try {
-    const { detail, title } = JSON.parse(text);
-    return inPageWords(`${detail ?? title ?? status}`);
-  } catch (error) {
-    if (error instanceof SyntaxError) return `the server refused with status ${status}`;
-    throw error;
-  }
+  const problem = ignoring([SyntaxError], () => JSON.parse(text));
+  if (problem === undefined) return `the server refused with status ${status}`;
+  return inPageWords(`${problem.detail ?? problem.title ?? status}`);
 }

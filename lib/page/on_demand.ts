@@ -2,7 +2,7 @@
  * Parts of the page that only some users need. They are in a script of their own, so that the page opens faster:
  * {@linkcode loadOnDemand} in `load_on_demand.ts` loads it.
  */
-export { bringBack } from "./history/bring_back.ts";
+export { bringBack } from "./history/versions.ts";
 export { findBundles } from "./files/bundles.ts";
 export { deleteFiles } from "./files/deletion.ts";
 export { refusalOf, startDownload } from "./files/download.ts";

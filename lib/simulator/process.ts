@@ -473,7 +473,7 @@ export class Process implements Endpoint {
       },
       look: (item) => {
         const { world, server } = this.#options;
-        world.checks.onLook(server, item);
+        world.checks.coverage.handleLook(server, item);
         return server.disk.look(item);
       },
       check: (what, then) => {

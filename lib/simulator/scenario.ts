@@ -5,12 +5,20 @@
 import { inlineBytesMax } from "../ring/file_record.ts";
 import type { Load } from "./client.ts";
 import { type Fault, serversMax } from "./faults/fault.ts";
-import { faults } from "./faults/faults.ts";
-import { linkBreak } from "./faults/network_faults.ts";
-import { slowFaults } from "./faults/process_faults.ts";
-import { routerFaults } from "./faults/router_faults.ts";
+import { clockFaults, diskFaults } from "./faults/machine_faults.ts";
+import { linkBreak, networkFaults, routerFaults } from "./faults/network_faults.ts";
+import { joinFaults, processFaults, slowFaults } from "./faults/process_faults.ts";
 import type { NetworkQuality } from "./network/network.ts";
 import type { Random } from "./random.ts";
+
+/** All faults; each is drawn by its weight. */
+const faults: readonly [Fault, ...Fault[]] = [
+  ...processFaults,
+  ...networkFaults,
+  ...diskFaults,
+  ...clockFaults,
+  ...joinFaults,
+];
 
 /** How servers join: one after the other, all at once, or at random times. */
 export type Forming = "sequence" | "at once" | "scattered";

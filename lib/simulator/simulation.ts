@@ -139,7 +139,7 @@ export function simulate(seed: number, options: SimulationOptions = {}): Simulat
 export function prepare(seed: number, given: SimulationOptions = {}): Stage {
   const random = new Random(String(seed));
   const options = { ...given, ...(given.hasSite && random.fork("site").weighted(siteVariants)) };
-  const { createCore = createNode, faults, isTraced = true, onLine, onTravel } = options;
+  const { createCore = (options) => new Node(options), faults, isTraced = true, onLine, onTravel } = options;
   const { hasOldDisk = false, hasLinks = false, hasHomes = false } = options;
   const { isSlow = false, hasContest = false, hasLosers = false } = options;
   const { hasPacks = false, hasChanges = hasPacks } = options;
@@ -160,19 +160,8 @@ export function prepare(seed: number, given: SimulationOptions = {}): Stage {
     ? forDeploys(drawn, random.fork("deploys"))
     : keepFaults(hasClosedPort ? forClosedPort(drawn, firewall) : { ...drawn, ...contest?.rule }, faults);
   const trace = new Trace(onLine, { isKept: isTraced });
-  const { quality, skewMsMax, syncMsMax, minCopies, items } = scenario;
-  const world = new World({
-    seed: String(seed),
-    trace,
-    quality,
-    skewMsMax,
-    syncMsMax,
-    minCopies,
-    items: [...items, ...contested],
-    createCore,
-    hasHomes,
-    onTravel,
-  });
+  const items = [...scenario.items, ...contested];
+  const world = new World({ ...scenario, seed: String(seed), trace, items, createCore, hasHomes, onTravel });
   if (hasOldDisk) {
     planOldDisk({ world, random: world.random.fork("old disk"), until: scenario.until });
   }
@@ -188,10 +177,6 @@ export function prepare(seed: number, given: SimulationOptions = {}): Stage {
 function keepFaults(scenario: Scenario, kept: readonly number[] | undefined): Scenario {
   if (kept === undefined) return scenario;
   return { ...scenario, faults: scenario.faults.filter(({ number }) => kept.includes(number)) };
-}
-
-function createNode(options: NodeOptions): Core {
-  return new Node(options);
 }
 
 function play(stage: Pick<Stage, "world" | "scenario">): SimulationFailure | undefined {
@@ -219,7 +204,7 @@ export function begin({ world, scenario }: Pick<Stage, "world" | "scenario">): n
   world.schedule(scenario.until, () => world.mend());
   for (const at of strayMs) world.schedule(scenario.until + at, () => bringStraysBack(world));
   for (let at = scrubMs; at < settleMs - quietMs; at += scrubMs) {
-    world.schedule(scenario.until + at, () => scrubAll(world));
+    world.schedule(scenario.until + at, () => world.servers.forEach(({ process }) => process?.scrub()));
   }
   world.checks.quietFrom = scenario.until + settleMs - quietMs;
   return scenario.until + settleMs;
@@ -229,10 +214,6 @@ export function begin({ world, scenario }: Pick<Stage, "world" | "scenario">): n
 export function finish(world: World): void {
   assertSettled(world);
   assertReadable(world);
-}
-
-function scrubAll(world: World): void {
-  for (const { process } of world.servers) process?.scrub();
 }
 
 function startClients(world: World, { clients, items, until, load }: Scenario): void {

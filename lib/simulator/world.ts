@@ -81,8 +81,7 @@ export class World {
   #events = 0;
 
   constructor(options: WorldOptions) {
-    const { seed, trace, quality, skewMsMax, syncMsMax, minCopies, items, createCore } = options;
-    const { onTravel } = options;
+    const { seed, trace, quality, skewMsMax, syncMsMax, minCopies, items, createCore, onTravel } = options;
     this.random = new Random(seed);
     this.trace = trace;
     this.quality = quality;

@@ -2,7 +2,7 @@
 import type { RingClient } from "../client/client.ts";
 import { assertFewEnough } from "../client/files_limit.ts";
 import type { Remote } from "../client/remote.ts";
-import { RingError } from "../client/ring_error.ts";
+import { RingError, unlessFailed } from "../client/ring_error.ts";
 import { movedTo } from "../protocol/records/move.ts";
 import { isHeadersFile, quotePath } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
@@ -83,12 +83,7 @@ export function listFilesOf(remote: Remote, name: string): Promise<readonly Name
 
 /** A server that cannot list versions yet can still purge. The purge reports all other failures. */
 async function unlessUnlisted<Item>(list: () => Promise<readonly Item[]>): Promise<readonly Item[]> {
-  try {
-    return await list();
-  } catch (error) {
-    if (error instanceof RingError) return [];
-    throw error;
-  }
+  return await unlessFailed(list()) ?? [];
 }
 
 /** Counts the contents of a file that the server has, with the current one, and their bytes. */

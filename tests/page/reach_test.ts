@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { describeReach } from "../../lib/page/login/reach.ts";
+import { describeReach } from "../../lib/page/login/phone.ts";
 
 Deno.test("the page says who can open the address of a link", () => {
   const cases = [

@@ -31,3 +31,17 @@ async function copy(text: string): Promise<boolean> {
     throw error;
   }
 }
+
+/** The same for a link, with a button for the share sheet of a phone. Browsers offer that only over HTTPS. */
+export function linkLine(url: string, title: string): HTMLElement {
+  const line = copyLine(url);
+  if (navigator.share === undefined) return line;
+  const button = element("button", { type: "button", class: "primary" }, "Send");
+  button.addEventListener("click", () =>
+    navigator.share({ url, title }).catch((error) => {
+      // The user has closed the sheet, or it is open already.
+      if (!(error instanceof DOMException)) throw error;
+    }));
+  line.append(button);
+  return line;
+}

@@ -4,10 +4,9 @@
 import { sizeText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl } from "../addresses.ts";
-import { beginCommand, send } from "../command.ts";
+import { beginCommand, parallelMax, send } from "../command.ts";
 import { type Bundles, describeBundles } from "./bundles.ts";
 import { describeNames } from "./names.ts";
-import { parallelMax } from "../parallel.ts";
 import type { OnProgress } from "../controls/actions.ts";
 import { ask } from "../controls/question.ts";
 import { isGuest } from "../login/rights.ts";

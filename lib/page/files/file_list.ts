@@ -10,8 +10,7 @@ import { announce } from "../controls/announcer.ts";
 import type { ChosenIn } from "./bundles.ts";
 import { startDragging } from "./dragging.ts";
 import { element, find, setAttributes, setText } from "../shared/element.ts";
-import { describeEmpty, forAdders, forVisitors } from "./empty_list.ts";
-import { isFolder, isOfSystem } from "../../albums/file_kind.ts";
+import { isFolder, isOfSystem, type Named, withoutEnding } from "../../albums/file_kind.ts";
 import type { RowActions } from "./file_row.ts";
 import type { FirstList } from "./first_list.ts";
 import { type Access, entriesMax, type Entry, Folder } from "./folder.ts";
@@ -23,12 +22,26 @@ import { startKeys } from "./list_keys.ts";
 import { ListRows } from "./list_rows.ts";
 import { Locks } from "./locks.ts";
 import { countNames } from "./names.ts";
-import { bestFirst } from "./search_order.ts";
 import type { FileChange } from "../servers/ring.ts";
 import { fileRoute } from "../route.ts";
 import type { Selection } from "./selection.ts";
 import { formatPast } from "../../status/units.ts";
 import type { ViewerActions } from "../photos/viewer.ts";
+
+/** Whether users have a mouse to drop files with. */
+const canDrop = matchMedia("(hover: hover)");
+
+/** The text for people who were asked for files. */
+const forAdders = {
+  title: "Add your files here",
+  text: "They go to the sender of this link. The link does not show what was added.",
+};
+
+/** The text for a folder that may be private. */
+const forVisitors = {
+  title: "Nothing is shared here",
+  text: "Ask the owner for a link, or log in.",
+};
 
 type SortKey = "name" | "size" | "modified";
 
@@ -373,4 +386,69 @@ export class FileList {
     }
     this.#render();
   }
+}
+
+/**
+ * Puts the exact name first. Then come the same name in another case or with other accents, that name with an ending,
+ * the names that contain it, and the rest. Keeps the order within each group.
+ */
+function bestFirst<Found extends Named>(results: readonly Found[], query: string): Found[] {
+  const typed = query.normalize().replace(/^\/|\/$/g, "");
+  const [wanted, parts] = [plain(typed), typed.split("/").length];
+  const ranks = results.map((found) => {
+    // A query with slashes is compared with as many parts of the path.
+    const exact = found.name.replace(/\/$/, "").split("/").slice(-parts).join("/");
+    const name = plain(exact);
+    const tests = [exact === typed, name === wanted, withoutEnding(name) === wanted, name.includes(wanted), true];
+    return { found, rank: tests.indexOf(true) };
+  });
+  return ranks.sort((a, b) => a.rank - b.rank).map(({ found }) => found);
+}
+
+function plain(text: string): string {
+  return text.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase();
+}
+
+/**
+ * The text to show instead of an empty list.
+ *
+ * @param ring when all files were deleted, its site folder, and the folders that the key of this user reads
+ */
+function describeEmpty(
+  { name, search, at, earlier, problem }: Folder,
+  { emptied = "", site, readable }: {
+    emptied?: string;
+    site?: string | undefined;
+    readable?: readonly string[] | undefined;
+  } = {},
+): { title: string; text: string } {
+  if (problem !== undefined) return { title: "This folder cannot be shown now", text: problem };
+  if (at !== undefined && earlier !== undefined) {
+    return {
+      title: `These files were in ${earlier} then`,
+      text: "To see or restore them, look back in All files.",
+    };
+  }
+  if (at !== undefined) return { title: "There was nothing here then", text: "" };
+  if (search !== "") {
+    const text = name === "" ? "Searched in all folders." : `Searched in ${name}`;
+    return { title: `No file has “${search}” in its name`, text };
+  }
+  if ("link" in document.body.dataset) return { title: "There are no photos or files here yet", text: "" };
+  if (readable?.every((own) => !name.startsWith(own)) && name !== "") {
+    return { title: "Your key does not open this folder", text: "" };
+  }
+  if (name === "" && emptied !== "") {
+    return { title: `All files were deleted ${emptied}`, text: "" };
+  }
+  if (name === site) {
+    const text = "Add a folder with an index.html, or run “ring sync site/”. Everybody can read what is here.";
+    return { title: "Your site goes here", text };
+  }
+  const what = site === undefined ? "A picture, a folder, a whole website. " : "";
+  const first = canDrop.matches ? "Drop your first files here" : "Add your first files";
+  return {
+    title: name === "" ? first : "This folder is empty",
+    text: `${what}Each file is copied to all servers within moments.`,
+  };
 }

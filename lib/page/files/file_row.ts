@@ -92,27 +92,14 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
 }
 
 /** @param text its name without its folder */
-function presentActions(
-  entry: Entry,
-  text: string,
-  { onDelete }: RowOptions,
-): (HTMLAnchorElement | HTMLButtonElement)[] {
+function presentActions(entry: Entry, text: string, { onDelete }: RowOptions): HTMLElement[] {
   const { name } = entry;
-  const remove = element("button", {
-    type: "button",
-    class: "quiet icon",
-    "aria-label": `Delete ${text}`,
-    title: "Delete",
-  }, icon("bin"));
+  const labelled = (title: string) => ({ "aria-label": `${title} ${text}`, title });
+  const remove = element("button", { type: "button", class: "quiet icon", ...labelled("Delete") }, icon("bin"));
   remove.addEventListener("click", () => onDelete([name]));
   if (isFolder(entry)) return [remove];
-  const attributes = { "aria-label": `Download ${text}`, title: "Download" };
-  const download = element(
-    "a",
-    { ...downloadAttributes(name), class: "button quiet icon", ...attributes },
-    icon("down"),
-  );
-  return [download, remove];
+  const download = { ...downloadAttributes(name), class: "button quiet icon", ...labelled("Download") };
+  return [element("a", download, icon("down")), remove];
 }
 
 /** @param text its name without its folder */

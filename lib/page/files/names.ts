@@ -1,6 +1,6 @@
 /** Names of files and folders. The name of a folder ends with a slash. */
 import { folderAbove } from "../../protocol/records/name.ts";
-import { countText } from "../../runtime/counts.ts";
+import { countText, numberText } from "../../runtime/counts.ts";
 
 /** The most names in one sentence. */
 const listedMax = 5;
@@ -37,8 +37,13 @@ export function overlap(names: readonly string[], folders: readonly string[]): b
 
 /** For example `a.mov, a.xmp and 3 more`. */
 export function listNames(names: readonly string[]): string {
-  const more = names.length > listedMax ? [`${names.length - listedMax} more`] : [];
-  return new Intl.ListFormat("en-GB").format([...names.slice(0, listedMax).map(lastPart), ...more]);
+  return listWithRest(names.slice(0, listedMax).map(lastPart), names.length);
+}
+
+/** The first of `count` names, and the number of the others. */
+export function listWithRest(shown: readonly string[], count: number): string {
+  const more = count > shown.length ? [`${numberText(count - shown.length)} more`] : [];
+  return new Intl.ListFormat("en-GB").format([...shown, ...more]);
 }
 
 /** The name of one file without its folder, or the number of several. */

@@ -4,8 +4,8 @@ import { topOf } from "../../protocol/records/name.ts";
 import { sizeText } from "../../runtime/counts.ts";
 import { home } from "../addresses.ts";
 import { call, serverTime, takeLinkNews } from "../command.ts";
+import { linkLine } from "../controls/copy_line.ts";
 import { icon } from "../controls/icon.ts";
-import { linkLine } from "../controls/link_line.ts";
 import { onPress, whileBusy } from "../controls/presses.ts";
 import { followChanges } from "../changes.ts";
 import { element, setText } from "../shared/element.ts";
@@ -271,32 +271,13 @@ function shareForm(
   const bytes = choice("How much", sizes);
   const closes = element("input", { type: "checkbox" });
   const effect = element("small");
-  const closing = element(
-    "label",
-    { class: "notify" },
-    closes,
-    element("span", {}, "Make it private when the link is made", effect),
-  );
+  const closing = checkLine(closes, "Make it private when the link is made", effect);
   const keeps = element("input", { type: "checkbox" });
   const places = element("small", { class: "soft" });
-  const placing = element(
-    "label",
-    { class: "notify" },
-    keeps,
-    element("span", {}, "Send the originals, with GPS locations", places),
-  );
+  const placing = checkLine(keeps, "Send the originals, with GPS locations", places);
   const covers = element("input", { type: "checkbox" });
-  const covering = element(
-    "label",
-    { class: "notify" },
-    covers,
-    element(
-      "span",
-      {},
-      "Show a photo in messengers",
-      element("small", { class: "soft" }, "Their servers fetch it for the preview."),
-    ),
-  );
+  const fetched = element("small", { class: "soft" }, "Their servers fetch it for the preview.");
+  const covering = checkLine(covers, "Show a photo in messengers", fetched);
   const inside = element("small", { class: "bad" });
   const submit = element("button", { class: "primary" }, "Make a link");
   const form = element("form", { class: "sharing" }, element("label", { for: "sharing-name" }, "With whom?"), ...[
@@ -436,23 +417,20 @@ function shareItem(
   );
 }
 
+/** Says who can read a place that is not open to everybody. */
+function describeClosed({ isPrivate, hasPassword }: Facts): string | undefined {
+  if (isPrivate) return "It is private: only people with a link or a login can read it.";
+  return hasPassword ? passwordText : undefined;
+}
+
 /** Says who can read a place in a ring with a site folder, where its top folder decides that. */
 function fixedAccessLine(place: string, site: string) {
   const line = element("p", { class: "soft" });
-  const top = topOf(place);
-  const show = ({ isPrivate, hasPassword }: Facts) =>
-    setText(
-      line,
-      place === ""
-        ? `Visitors read only ${site} and the folders that you publish, but a link from here opens all files.`
-        : isPrivate
-        ? "It is private: only people with a link or a login can read it."
-        : hasPassword
-        ? passwordText
-        : place === site
-        ? "This is your site: everybody can read it without a link, also what is added."
-        : `It is in the public folder ${top}: everybody can read it without a link.`,
-    );
+  const ofAll = `Visitors read only ${site} and the folders that you publish, but a link from here opens all files.`;
+  const ofPublic = place === site
+    ? "This is your site: everybody can read it without a link, also what is added."
+    : `It is in the public folder ${topOf(place)}: everybody can read it without a link.`;
+  const show = (facts: Facts) => setText(line, place === "" ? ofAll : describeClosed(facts) ?? ofPublic);
   return { line, show };
 }
 
@@ -462,16 +440,11 @@ function accessLine(place: string, onChange: () => Promise<void>) {
   const input = element("input", { type: "checkbox", role: "switch" });
   const problem = element("small", { class: "bad", role: "alert" });
   let isChanging = false;
-  const show = ({ isPrivate, hasPassword }: Facts) => {
-    if (!isChanging) input.checked = isPrivate;
-    setText(
-      said,
-      isPrivate
-        ? "It is private: only people with a link or a login can read it."
-        : hasPassword
-        ? passwordText
-        : "It is public now: everybody can read it without a link, and strangers may be able to list the names.",
-    );
+  const ofPublic =
+    "It is public now: everybody can read it without a link, and strangers may be able to list the names.";
+  const show = (facts: Facts) => {
+    if (!isChanging) input.checked = facts.isPrivate;
+    setText(said, describeClosed(facts) ?? ofPublic);
   };
   if (isFile(place)) return { line: element("p", {}, said), show };
   input.addEventListener("change", () => whileBusy(input, change()));
@@ -491,8 +464,12 @@ function accessLine(place: string, onChange: () => Promise<void>) {
     await onChange();
   }
   const label = place === "" ? "Keep all files private" : "Keep this folder private";
-  const words = element("span", {}, label, said, problem);
-  return { line: element("label", { class: "notify" }, input, words), show };
+  return { line: checkLine(input, label, said, problem), show };
+}
+
+/** A checkbox with its words. */
+function checkLine(box: HTMLInputElement, ...words: (Node | string)[]): HTMLLabelElement {
+  return element("label", { class: "notify" }, box, element("span", {}, ...words));
 }
 
 /** Asks before a folder becomes public, and before the whole ring becomes private or public. */

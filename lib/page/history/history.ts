@@ -2,11 +2,11 @@
  * The history: commands that changed files, and changes of the servers. The server that the page came from stores both,
  * so the history survives a reload of the page.
  */
-import type { Command, MemberChange, Replies, Sharing } from "../../protocol/http_replies.ts";
+import type { Command, MemberChange, Replies, Share, Sharing } from "../../protocol/http_replies.ts";
 import { bringsBack, commandKindOf } from "../../protocol/records/command_kind.ts";
 import { countText } from "../../runtime/counts.ts";
+import { placeOf } from "../files/link_counts.ts";
 import { authorOf } from "./authors.ts";
-import { describeSharing, linksIn } from "./sharing_deeds.ts";
 import { isLive, shortNames } from "../../status/members.ts";
 import { readJson } from "../read_json.ts";
 import { isGuest } from "../login/rights.ts";
@@ -258,10 +258,8 @@ function describeMove({ moved, move, names: files }: Command & { moved: number }
     return `moved ${moved === 1 ? "" : `${count} from `}${move.from || "/"} to ${move.to || "/"}`;
   }
   const words = names.split(" ");
-  const splits = words.slice(1).map((
-    _,
-    index,
-  ) => [words.slice(0, index + 1).join(" "), words.slice(index + 1).join(" ")]);
+  const splitAt = (index: number) => [words.slice(0, index).join(" "), words.slice(index).join(" ")];
+  const splits = words.slice(1).map((_, index) => splitAt(index + 1));
   const isNamed = (name: string) => files.some((file) => file === name || file.startsWith(name.replace(/\/?$/, "/")));
   const [from, to] = splits.find((split) => split.some(isNamed)) ?? [];
   if (words.includes("to")) return `moved ${names}`;
@@ -332,3 +330,38 @@ const changeWords: Record<string, readonly [text: string, tone: Deed["tone"], mo
   left: ["left the ring", "plain", "on request"],
   full: ["ran out of disk space", "bad", "and takes no new files"],
 };
+
+/** All links and keys that were not ended by hand. */
+function linksIn({ shares = [], ended = [], expired = [] }: Sharing): Share[] {
+  return [...shares, ...ended, ...expired];
+}
+
+/** The entries about links, and about who can read a folder. `labels` has the names of links as they were typed. */
+function describeSharing(sharing: Sharing, labels: ReadonlyMap<string, string>): Deed[] {
+  const { removed = [], readers = [] } = sharing;
+  const deed = (at: number, text: string, icon = "share"): Deed => ({
+    at,
+    kind: "sharing",
+    text,
+    more: "",
+    tone: "plain",
+    icon,
+  });
+  return [
+    ...linksIn(sharing).flatMap((share) => {
+      const { name, label = name, isLink, made, lost, given } = share;
+      const text = isLink
+        ? `A link ${given ? "" : `to ${placeOf(share) || "all files"} `}was made for ${label}`
+        : `The key ${name} was made`;
+      return [
+        made && deed(made, text),
+        given && deed(given, `The link for ${label} was given ${placeOf(share)}`),
+        lost && deed(lost, `The link for ${label} has lost ${placeOf(share)}`, "close"),
+      ].flatMap((one) => one || []);
+    }),
+    ...removed.map(({ name, at }) => deed(at, `The share with ${labels.get(name) ?? name} was revoked`, "close")),
+    ...readers.map(({ folder, isPrivate, at }) =>
+      deed(at, `${folder || "The ring"} was made ${isPrivate ? "private" : "public"}`, isPrivate ? "lock" : "out")
+    ),
+  ];
+}

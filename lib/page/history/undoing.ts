@@ -1,11 +1,12 @@
 /** Undoes commands and restores earlier states: asks where that is needed, and says what has come back. */
 import type { Undone, VerdictCounts } from "../../protocol/http_replies.ts";
-import { countText, numberText } from "../../runtime/counts.ts";
+import { countText } from "../../runtime/counts.ts";
 import { describeGains } from "../../protocol/gain_sentences.ts";
 import { formatExactly } from "../../status/units.ts";
 import { type ChangedBack, type Done, restoreAll, undoCommand } from "../command.ts";
 import type { Actions } from "../controls/actions.ts";
 import { ask } from "../controls/question.ts";
+import { listWithRest } from "../files/names.ts";
 
 /** The most names of files in one sentence of a question. */
 const namedMax = 5;
@@ -87,17 +88,15 @@ export class Undoing {
     if ("error" in undone) return this.#onDone({ text: `Not undone: ${undone.error}`, ...button });
     const { restored, deleted, moved, kept, names } = countApart(undone.done);
     const { restoredFolders = 0, deletedFolders = 0 } = undone.done;
+    const notUndone = kept === 1 ? names[0] : countText(kept, "file");
     const parts = [
-      ...(restoredFolders === 0 ? [] : [`${countText(restoredFolders, "folder")} restored`]),
-      ...(deletedFolders === 0 ? [] : [`${countText(deletedFolders, "folder")} deleted`]),
-      ...(restored === 0 ? [] : [`${countText(restored, "file")} restored`]),
-      ...(moved === 0 ? [] : [`${countText(moved, "file")} moved back`]),
-      ...(deleted === 0 ? [] : [`${countText(deleted, "file")} deleted`]),
-      ...(kept === 0 ? [] : [
-        `${kept === 1 ? names[0] : countText(kept, "file")} could not be undone: ` +
-        "changed since then, or the older version is gone",
-      ]),
-    ];
+      restoredFolders && `${countText(restoredFolders, "folder")} restored`,
+      deletedFolders && `${countText(deletedFolders, "folder")} deleted`,
+      restored && `${countText(restored, "file")} restored`,
+      moved && `${countText(moved, "file")} moved back`,
+      deleted && `${countText(deleted, "file")} deleted`,
+      kept && `${notUndone} could not be undone: changed since then, or the older version is gone`,
+    ].filter(Boolean);
     this.#onDone({
       text: [parts.join(", ") || "Nothing has changed since", ...describeReaders({ ...undone.done, gains: [] })].join(
         ". ",
@@ -126,10 +125,7 @@ export function describePlan(plan: Undone): string {
 function nameFiles(count: number, names: readonly string[] = []): string {
   const shown = names.slice(0, namedMax);
   if (shown.length === 0) return countText(count, "file");
-  const list = new Intl.ListFormat("en-GB").format([
-    ...shown,
-    ...count > shown.length ? [`${numberText(count - shown.length)} more`] : [],
-  ]);
+  const list = listWithRest(shown, count);
   return count === 1 ? list : `${countText(count, "file")} (${list})`;
 }
 

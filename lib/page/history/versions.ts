@@ -1,13 +1,16 @@
-/** The versions of a file: reads and lists them. */
+/** The versions of a file: reads, lists and restores them. */
 import type { Version } from "../../protocol/http_replies.ts";
 import { encodeReference } from "../../protocol/records/name.ts";
 import { sizeText } from "../../runtime/counts.ts";
 import { home, ringUrl } from "../addresses.ts";
+import { ask } from "../controls/question.ts";
+import { beginCommand, call, changeBack, type Done } from "../command.ts";
 import { authorOf } from "./authors.ts";
 import { element } from "../shared/element.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 import { daysBetween, formatMoment } from "../../status/units.ts";
+import { describeReaders } from "./undoing.ts";
 
 /** Requests the versions of a file, the newest first. The list is empty if this user may not see them. */
 export async function readVersions(name: string): Promise<readonly Version[]> {
@@ -58,4 +61,25 @@ export function versionList(
   const count = versions.filter(({ deleted }) => !deleted).length;
   const title = count > 1 ? `${count} versions` : "One version";
   return element("section", { class: "versions" }, element("h3", {}, title), element("ol", {}, ...items));
+}
+
+/** Asks first if the version would get further readers, as after a move. Returns nothing if the user declines. */
+export async function bringBack(
+  name: string,
+  version: Pick<Version, "written" | "stamp" | "name">,
+): Promise<Done | undefined> {
+  const query = { name, stamp: version.stamp, ...(version.name && { earlier: version.name }) };
+  const plan = await changeBack("restore", { ...query, "dry-run": "" }, { what: `restore ${name}` });
+  if ("error" in plan) return { text: `Not brought back: ${plan.error}` };
+  if (plan.done.opened || plan.done.gains?.length) {
+    const text = `${
+      [...version.name ? [`Its name was ${version.name}`] : [], ...describeReaders(plan.done)].join(". ")
+    }.`;
+    if (await ask({ title: "Bring this version back?", text, confirm: "Bring back" }) === undefined) return undefined;
+  }
+  const { id, headers } = beginCommand(`restore ${name}`);
+  const answer = await call("restore", query, { headers });
+  if ("error" in answer) return { text: `Not brought back: ${answer.error}` };
+  const passwords = answer.json.otherPasswords ? ". Its older passwords work again" : "";
+  return { text: `The version of ${momentOf(version)} is back${passwords}`, command: id };
 }

@@ -3,9 +3,15 @@ import { renderSVG } from "uqr";
 import { home } from "../addresses.ts";
 import { call } from "../command.ts";
 import { element } from "../shared/element.ts";
-import { describeReach } from "./reach.ts";
 
 const homeScreenHint = "Then choose “Add to home screen” in the phone’s browser, to open it like an app.";
+
+const loopbackHost = /^(127\.[\d.]+|\[::1\]|(.+\.)?localhost)$/;
+
+/** The hosts of private networks. */
+const privateAddress =
+  /^((10|192\.168|169\.254|172\.(1[6-9]|2\d|3[01])|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7]))\.[\d.]+|\[f.*)$/;
+const privateName = /^([^.:]+|.*\.(local|lan|internal|arpa|fritz\.box))$/;
 
 /** Asks the server for a link that works once, within a minute, and shows it as a QR code. */
 export async function showPhoneCode(): Promise<void> {
@@ -48,4 +54,17 @@ export function reachWarning(url: URL | Location = location): HTMLParagraphEleme
 export function codeOf(url: string): HTMLImageElement {
   const src = `data:image/svg+xml,${encodeURIComponent(renderSVG(url, { border: 2 }))}`;
   return element("img", { src, alt: "QR code", class: "code" });
+}
+
+/** A warning if an address works only on this computer or at home, or crosses the internet unencrypted. */
+export function describeReach({ hostname, protocol }: Pick<URL, "hostname" | "protocol">): string | undefined {
+  if (loopbackHost.test(hostname)) {
+    return `Other devices cannot reach ${hostname}. ` +
+      "Open the web UI at an address of this computer in your network: the server needs it as --ip.";
+  }
+  if (privateAddress.test(hostname) || privateName.test(hostname)) {
+    return `Only your home network can reach ${hostname}. If the web UI has a public address, give it to the server as --page-url.`;
+  }
+  if (protocol !== "http:") return undefined;
+  return `This link crosses the internet unencrypted. For HTTPS, start the server with --domain ${hostname} --agree.`;
 }

@@ -1,18 +1,22 @@
 /** The part of the list that a folder of photos needs: the order of its tiles, their thumbnails, and the viewer. */
+import { readJson } from "../read_json.ts";
+import { collectFacts, type PhotoFacts } from "../../protocol/photo_facts.ts";
 import { element, find, setAttributes } from "../shared/element.ts";
 import { readStored, store } from "../shared/stored.ts";
 import { isFolder, isShot, isVideo } from "../../albums/file_kind.ts";
 import type { Entry, Folder } from "../files/folder.ts";
 import { describeAlbum } from "../../albums/album_text.ts";
 import { Covers } from "./covers.ts";
-import { arrange, type Arrangement, formatLength } from "../../albums/arrangement.ts";
-import { FolderDates } from "./folder_dates.ts";
+import { arrange, type Arrangement, formatLength, timesOf } from "../../albums/arrangement.ts";
 import type { Photo } from "./thumbnail_urls.ts";
 import { Thumbnails } from "./thumbnails.ts";
 import { type ViewedPhoto, Viewer, type ViewerActions } from "./viewer.ts";
 
 /** The stored choice of another order than that of the dates. */
 const orderKey = "ring-taken-order";
+
+/** How long to wait before the dates are read again, as photos often arrive in a row; in milliseconds. */
+const pauseMs = 2000;
 
 /** The list of files, as the gallery uses it. */
 interface List {
@@ -123,5 +127,38 @@ export class Gallery {
       taken: this.#dates?.times.get(entry.name),
       companions: companions.get(entry.name)?.map(photoOf) ?? [],
     }));
+  }
+}
+
+/** When the photos of a folder were taken, and how long its videos are (`lib/files/photos/dates.ts`). */
+class FolderDates {
+  readonly folder: string;
+  /** By the names of the files. */
+  facts: ReadonlyMap<string, PhotoFacts> = new Map();
+  times: ReadonlyMap<string, number> = new Map();
+  /** Whether the server has answered once, or has failed to. */
+  isRead = false;
+  /** The entries that the last answers cover. A file that changes gets a new entry. */
+  #covered = new WeakSet<Entry>();
+  #isReading = false;
+  #onChange;
+
+  constructor(folder: string, onChange: () => void) {
+    this.folder = folder;
+    this.#onChange = onChange;
+  }
+
+  /** Reads the dates again if some of these entries are new. */
+  async cover(entries: readonly Entry[]): Promise<void> {
+    if (this.#isReading || entries.every((entry) => this.#covered.has(entry))) return;
+    this.#isReading = true;
+    const { folder } = this;
+    const facts = await collectFacts((after) => readJson("taken.json", { folder, after }));
+    if (facts !== undefined) [this.facts, this.times, this.#covered] = [facts, timesOf(facts), new WeakSet(entries)];
+    this.isRead = true;
+    this.#onChange();
+    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    this.#isReading = false;
+    this.#onChange();
   }
 }

@@ -1,8 +1,8 @@
 /** The dialog in which a guest or a visitor gets an address for one photo. The owner makes a link in `sharing.ts`. */
+import { linkLine } from "../controls/copy_line.ts";
 import { element } from "../shared/element.ts";
 import { home } from "../addresses.ts";
 import { call } from "../command.ts";
-import { linkLine } from "../controls/link_line.ts";
 import { lastPart } from "../files/names.ts";
 import type { Photo } from "./thumbnail_urls.ts";
 

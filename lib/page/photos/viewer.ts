@@ -5,18 +5,19 @@
  * enlarged. The viewer asks for one picture at a time, so the server makes none for the photos that the user has
  * skipped.
  */
+import { sizeText } from "../../runtime/counts.ts";
+import { downloadAttributes } from "../addresses.ts";
 import { reasonIn } from "../command.ts";
 import { element, replaceContent, setAttributes, setText } from "../shared/element.ts";
 import { icon } from "../controls/icon.ts";
 import { onPress } from "../controls/presses.ts";
-import { isVideo } from "../../albums/file_kind.ts";
+import { describeKind, isVideo } from "../../albums/file_kind.ts";
 import { lastPart } from "../files/names.ts";
 import { formatClock, formatDay } from "../../albums/arrangement.ts";
 import { replaceWhileBlank } from "./video.ts";
-import { describePhoto } from "./photo_details.ts";
 import { canShow, type Photo, thumbnailUrl, unavailableText } from "./thumbnail_urls.ts";
 import { leaveIfEnded } from "../login/rights.ts";
-import { photoRoute, readRoute } from "../route.ts";
+import { fileRoute, photoRoute, readRoute } from "../route.ts";
 import type { Thumbnails } from "./thumbnails.ts";
 import { Zoom } from "./zoom.ts";
 
@@ -335,4 +336,34 @@ function message(text: string): HTMLParagraphElement {
 function cannotShow(file: Photo): string {
   const verb = isVideo(file) ? "play" : "show";
   return `This browser cannot ${verb} ${lastPart(file.name)}. Download it, and open it with another program.`;
+}
+
+/** The details beside a photo: when it was taken, and its files. */
+function describePhoto(photo: ViewedPhoto): HTMLElement[] {
+  const { taken, companions } = photo;
+  const files = [photo, ...companions].map((file) => {
+    const name = lastPart(file.name);
+    const download = {
+      ...downloadAttributes(file.name),
+      class: "button icon",
+      title: "Download",
+      "aria-label": `Download ${name}`,
+    };
+    return item(
+      name,
+      `${describeKind(file)}, ${sizeText(file.size ?? 0)}`,
+      element("a", download, icon("down")),
+    );
+  });
+  const when = taken === undefined
+    ? item("No date", "The file does not say when it was taken")
+    : item(formatDay(taken), `Taken at ${formatClock(taken)}`);
+  return [
+    element("ul", {}, when, ...files),
+    element("a", { href: fileRoute(photo.name), class: "writers" }, "Versions, rename and move"),
+  ];
+}
+
+function item(title: string, text: string, ...more: HTMLElement[]): HTMLLIElement {
+  return element("li", {}, element("div", {}, element("b", {}, title), element("small", {}, text)), ...more);
 }

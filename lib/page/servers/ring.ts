@@ -11,10 +11,12 @@ import { isHidden, isLive, type Member, mergeLists } from "../../status/members.
 import { link } from "../login/link.ts";
 import { readJson } from "../read_json.ts";
 import type { Equality } from "../../status/state.ts";
-import { HealthReader } from "./health_reader.ts";
 import { type ServerEvent, Streams } from "./streams.ts";
 import type { Health } from "../../status/problems.ts";
 import { stampMillis } from "../../status/units.ts";
+
+/** The pause between two requests, in milliseconds. No event says that a file is lost, or that a backup is late. */
+const pauseMs = 5000;
 
 /** The numbers that a server reports every second. Counters start at 0 when the server starts. */
 export interface Numbers {
@@ -440,4 +442,40 @@ function properHref(list: readonly Member[]): string {
   const isTheirs = list.some(({ web }) => web !== undefined && new URL(web).origin === location.origin);
   const web = list[0]?.web;
   return isTheirs || web === undefined ? "" : ringUrl(web);
+}
+
+/** Reads the health of the ring from the server that the page came from: after a change, and every few seconds. */
+class HealthReader {
+  /** The last answer; `undefined` if the last request has failed. */
+  health: Health | undefined;
+  /** Counts the requests: only the answer to the last one is used. */
+  #requests = 0;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #mayRead;
+  #onRead;
+
+  /** @param mayRead whether the server answers, and this user may read the health */
+  constructor(mayRead: () => boolean, onRead: () => void) {
+    this.#mayRead = mayRead;
+    this.#onRead = onRead;
+  }
+
+  /** Reads the health now, and again after each pause. */
+  async read(): Promise<void> {
+    if (!this.#mayRead()) return this.forget();
+    clearTimeout(this.#timer);
+    const request = ++this.#requests;
+    const health = await readJson("health.json");
+    if (request !== this.#requests) return;
+    this.health = health;
+    this.#timer = setTimeout(() => this.read(), pauseMs);
+    this.#onRead();
+  }
+
+  /** Discards the health, and stops reading. */
+  forget(): void {
+    clearTimeout(this.#timer);
+    this.#requests++;
+    this.health = undefined;
+  }
 }

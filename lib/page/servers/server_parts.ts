@@ -3,9 +3,9 @@ import { addRoute } from "../../status/state.ts";
 import type { Panel } from "../controls/panel.ts";
 import type { Toast } from "../controls/toast.ts";
 import { readRoute } from "../route.ts";
-import { find } from "../shared/element.ts";
+import { element, find, shape } from "../shared/element.ts";
+import { keyOf } from "./circle.ts";
 import type { ListedFacts } from "./facts.ts";
-import { showLegend } from "./legend.ts";
 import { MirrorsView } from "./mirrors_view.ts";
 import { Notifications } from "./notifications.ts";
 import { NumbersPanel } from "./numbers.ts";
@@ -60,4 +60,34 @@ export class ServerParts {
     if (!this.#ring.isAsleep) this.#notifications?.look(this.#ring);
     this.#ring.staysAwake = this.#notifications?.isOn ?? false;
   }
+}
+
+function showLegend(): void {
+  const rows = [
+    ["alive", "has the same files as the others"],
+    ["lacking", "lacks files, or may lack some"],
+    ["joining", "catches up"],
+    ["full", "is full"],
+    ["slow", "answers slowly"],
+    ["dead", "does not answer, but is still a member"],
+    ["left", "has left the ring on request"],
+  ] as const;
+  const key = { isOwn: false, equality: "equal", share: 0.6 } as const;
+  find("legend", HTMLElement).replaceChildren(
+    messageItem("CHECK: is the next server alive?", { isFile: false }),
+    messageItem("FORWARD: a file goes to the next server", { isFile: true }),
+    ...rows.map(([state, text]) =>
+      element(
+        "li",
+        {},
+        keyOf({ ...key, ...state === "lacking" ? { state: "alive", has: "part" } : { state } }),
+        element("span", {}, text),
+      )
+    ),
+  );
+}
+
+function messageItem(text: string, { isFile }: { isFile: boolean }): HTMLLIElement {
+  const dot = shape("circle", { class: "dot", cx: 11, cy: 11, r: isFile ? 6.5 : 3.6 });
+  return element("li", {}, shape("svg", { class: isFile && "file", "aria-hidden": "true" }, dot), text);
 }

@@ -1,18 +1,26 @@
 /** Shows the servers as a circle, and as a list that begins with those that have problems. */
 import { sizeText } from "../../runtime/counts.ts";
+import { isLoopbackAddress } from "../../status/members.ts";
 import { oldServers } from "../../status/releases.ts";
+import { call } from "../command.ts";
+import { onPress } from "../controls/presses.ts";
+import { copyLine } from "../controls/copy_line.ts";
+import { capitalize, formatMoment } from "../../status/units.ts";
 import { Circle, keyOf, markOf } from "./circle.ts";
 import { element, find, setAttributes, setText } from "../shared/element.ts";
 import { describeServer, type ListedFacts as ServerFacts } from "./facts.ts";
-import { showInvitation } from "./invitation.ts";
 import { serverRoute } from "../route.ts";
 import { formatMs } from "../../status/state.ts";
+import { joinCommand } from "./join_command.ts";
+import type { Ring } from "./ring.ts";
 
 /** The order of the list, by state. */
 const order = ["dead", "full", "slow", "joining", "lacking", "alive", "left"];
 
 /** The bar shows a warning if more than this share of the room is used. */
 const tightShare = 0.9;
+
+let shown = "";
 
 /** Shows all servers. */
 export class ServersView {
@@ -93,4 +101,32 @@ export function showDisk(
   setText(text, `${sizeText(bytesLeft)} free`);
   root.classList.toggle("tight", share > tightShare);
   bar.style.setProperty("--full", `${Math.round(share * 100)}%`);
+}
+
+/** Shows the command that adds a server, or a button that creates an invitation. */
+function showInvitation(ring: Ring): void {
+  const [first] = ring.circle;
+  if (first === undefined || ring.status === undefined) return;
+  const { takesInvitations } = ring;
+  const command = takesInvitations ? "" : joinCommand(first, ring);
+  if (shown === `${takesInvitations} ${command}`) return;
+  shown = `${takesInvitations} ${command}`;
+  const step = takesInvitations ? "make an invitation, and run its command" : "run this";
+  const place = isLoopbackAddress(first.address)
+    ? `Only this machine can reach the ring. To try another server on it, ${step}.`
+    : `${capitalize(step)} on any machine that reaches this one.`;
+  const host = find("invitation", HTMLElement);
+  if (host.previousElementSibling !== null) setText(host.previousElementSibling, `${place} It fetches every file.`);
+  if (!takesInvitations) return host.replaceChildren(copyLine(command));
+  const button = element("button", { type: "button" }, "Make an invitation");
+  const note = element("p", { class: "small soft" });
+  onPress(button, async () => {
+    const answer = await call("invite");
+    if ("error" in answer) return setText(note, answer.error);
+    const { invitation, until } = answer.json;
+    setText(note, `Valid until ${formatMoment(until)}. It gives access to all files: send it to people you trust.`);
+    host.replaceChildren(copyLine(`ring server --join ${invitation}`), note, button);
+    setText(button, "Make another");
+  });
+  host.replaceChildren(button, note);
 }

@@ -5,11 +5,11 @@
  * has the file. So the page stores nothing, and sends that request again after a break, a reload, or at another server.
  * A large file begins with a sample in place of the hash, which the page computes meanwhile.
  */
+import { sha256 } from "@noble/hashes/sha2";
 import { sizeText } from "../../runtime/counts.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { reasonIn } from "../command.ts";
 import type { NamedFile } from "./dropped.ts";
-import { digestOf, sampleOf, takesLong, toBase64 } from "./file_hash.ts";
 import { dateField, mayRetry, sendRequest } from "./upload_request.ts";
 
 /** The most and the fewest bytes in one request. A proxy may refuse large requests, or pass on only complete ones. */
@@ -20,6 +20,15 @@ const patchesMax = 5000;
 
 /** The first and the longest pause before another attempt, in milliseconds. */
 const pauseMs = { first: 300, max: 5000 };
+
+/** The largest file that is hashed in one piece, and the size of a piece of other files, in bytes. */
+const hashedBytes = { whole: 32 * 1024 ** 2, piece: 1024 ** 2 };
+
+/** The largest file that JavaScript hashes in a moment, in bytes. */
+const slowlyHashedBytes = 8 * 1024 ** 2;
+
+/** How much of each end of a file its sample has, in bytes. */
+const sampleBytes = 64 * 1024;
 
 /**
  * The end of an upload. `name` is the one that the file has got, if this user may know it. With the `receipt`, a guest
@@ -225,4 +234,30 @@ function reasonOf(answer: XMLHttpRequest): string {
   const reason = reasonIn(answer.status, answer.responseText);
   const bytesMax = answer.status === 413 ? answer.getResponseHeader("Tus-Max-Size") : null;
   return bytesMax === null ? reason : reason.replace(`${bytesMax} bytes`, sizeText(+bytesMax));
+}
+
+/** Whether the hash of a file takes so long that its upload should begin without it. */
+function takesLong({ size }: Blob): boolean {
+  return size > (isSecureContext ? hashedBytes.whole : slowlyHashedBytes);
+}
+
+/** The hash, in base64. It is wrong after an abort. */
+async function digestOf(file: Blob, signal?: AbortSignal): Promise<string> {
+  if (isSecureContext && file.size <= hashedBytes.whole) {
+    return toBase64(new Uint8Array(await crypto.subtle.digest("SHA-256", await file.arrayBuffer())));
+  }
+  const hash = sha256.create();
+  for (let start = 0; start < file.size && !signal?.aborted; start += hashedBytes.piece) {
+    hash.update(new Uint8Array(await file.slice(start, start + hashedBytes.piece).arrayBuffer()));
+  }
+  return toBase64(hash.digest());
+}
+
+/** The hash of the two ends of a file. It finds an unfinished upload again, and proves nothing. */
+function sampleOf(file: Blob): Promise<string> {
+  return digestOf(new Blob([file.slice(0, sampleBytes), file.slice(-sampleBytes)]));
+}
+
+function toBase64(bytes: Uint8Array): string {
+  return btoa(String.fromCharCode(...bytes));
 }

@@ -4,27 +4,26 @@
  * Small files are sent with one request, many of them together. All others, and the small ones whose request has
  * failed, are resumable uploads (`resumable_upload.ts`): these wait when the line breaks.
  */
-import type { OwnStatus } from "../../protocol/http_replies.ts";
+import type { OwnStatus, Replies } from "../../protocol/http_replies.ts";
 import { encodeReference, isFolderName } from "../../protocol/records/name.ts";
+import { countText, sizeText } from "../../runtime/counts.ts";
+import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl, home, isOutsideSite, ringUrl } from "../addresses.ts";
-import { beginCommand, type Done, reasonIn, send } from "../command.ts";
+import { type Answer, beginCommand, call, type Done, parallelMax, reasonIn, send } from "../command.ts";
+import { sendNewFolder } from "../files/renaming.ts";
 import type { NamedFile } from "./dropped.ts";
-import { makeEmptyFolders } from "./empty_folders.ts";
 import { find, setText } from "../shared/element.ts";
 import { link } from "../login/link.ts";
 import { mayWrite } from "../login/log_in.ts";
 import { isLive } from "../../status/members.ts";
-import { lastPart } from "../files/names.ts";
-import { parallelMax } from "../parallel.ts";
-import { choose, whenFree } from "../controls/question.ts";
+import { lastPart, listNames } from "../files/names.ts";
+import { ask, choose, whenFree } from "../controls/question.ts";
 import { type Outcome, Route, uploadResumably } from "./resumable_upload.ts";
 import { isAdder, mayChange, placeOfLink } from "../login/rights.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
-import { freeSpace, type ProtectedPlace } from "./free_space.ts";
 import { chooseFiles, hasExcluded, type LeftOut } from "./left_out.ts";
-import { encodePack, takePack } from "./upload_packs.ts";
-import { dateField, mayRetry, sendRequest, type UploadRequest } from "./upload_request.ts";
+import { dateField, encodePack, mayRetry, sendRequest, takePack, type UploadRequest } from "./upload_request.ts";
 import { leftOutRow, UploadRow } from "./upload_row.ts";
 import { UploadTotal } from "./upload_total.ts";
 
@@ -478,4 +477,50 @@ async function sendSmall(
     return [undefined];
   }
   return [{ type: "failed", reason: reasonIn(status, responseText), status }];
+}
+
+/** Makes the empty folders of a drop. Returns sentences about the result, and whether the ring has changed. */
+async function makeEmptyFolders(
+  folders: readonly string[],
+  headers: Record<string, string>,
+): Promise<{ text: string; hasMade: boolean }> {
+  const failed: string[] = [];
+  let [made, reason] = [0, ""];
+  await forEachAtOnce(folders, {
+    atOnce: parallelMax,
+    async act(folder) {
+      const answer = await sendNewFolder(folder, headers);
+      if ("error" in answer) {
+        failed.push(folder);
+        reason = answer.error;
+      } else if (answer.isNew) made++;
+    },
+  });
+  const there = folders.length - made - failed.length;
+  const sentences = [
+    made > 0 && `${countText(made, "empty folder")} added.`,
+    there > 0 && `${countText(there, "empty folder")} already there.`,
+    failed.length > 0 && `Not added: ${listNames(failed)} (${reason}).`,
+  ];
+  return { text: sentences.filter(Boolean).join(" "), hasMade: made > 0 };
+}
+
+/** The deleted files of a place, or its older versions. */
+type ProtectedPlace = NonNullable<Replies["protected.json"]["largest"]>;
+
+/** Asks, and purges the protected last copies that have left no space for an upload. Returns `undefined` if the user declines. */
+async function freeSpace(
+  { place, bytes, areDeleted, upTo }: ProtectedPlace,
+): Promise<{ isDone: true } | { error: string } | undefined> {
+  const title = `Delete the ${areDeleted ? "deleted files" : "older versions"} of ${place} for good?`;
+  const text = `This frees at least ${sizeText(bytes)}, and cannot be undone. Current files stay.`;
+  if (await ask({ title, text, confirm: "Delete for good" }) === undefined) return undefined;
+  const { headers } = beginCommand(`purge ${place} ${areDeleted ? "--deleted" : "--older"}`);
+  for (let after: string | undefined = ""; after !== undefined;) {
+    const query: Record<string, string> = { name: place, after, "up-to": upTo, ...(!areDeleted && { older: "" }) };
+    const answer: Answer<"empty"> = await call("empty", query, { headers });
+    if ("error" in answer) return answer;
+    after = answer.json.next;
+  }
+  return { isDone: true };
 }

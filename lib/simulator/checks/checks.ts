@@ -244,10 +244,6 @@ export class Checks {
     }
   }
 
-  onLook(server: Server, item: string): void {
-    this.coverage.handleLook(server, item);
-  }
-
   onWrite(server: Server, { record }: RecordWrite): void {
     this.changes.handleStore(server, record);
     if (this.#world.sitePlaces.length > 0) this.heard.handleStore(record);

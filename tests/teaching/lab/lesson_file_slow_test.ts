@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { action } from "../../../lib/teaching/lab/action.ts";
 import { freshRing, writeLink } from "../../../lib/teaching/lab/experiment.ts";
-import { goalSentences } from "../../../lib/teaching/lab/goals.ts";
+import { goalSentences } from "../../../lib/teaching/lab/lesson_file.ts";
 import { item, type Lesson } from "../../../lib/teaching/lab/lesson.ts";
 import { decodeLessons, LessonFileError } from "../../../lib/teaching/lab/lesson_file.ts";
 import { needs } from "../../support/permission.ts";

@@ -6,10 +6,13 @@ import { confirmStart } from "../../../page/shared/too_old.ts";
 import type { MemberMessage } from "../../../ring/message.ts";
 import { filmPrefix } from "../../grade/film.ts";
 import { type Action, action } from "../action.ts";
-import { bugs, findBug } from "../bugs.ts";
+import { bugs, findBug, isHunted } from "../bugs.ts";
 import { Course, lessonPrefix } from "../course.ts";
 import { type Experiment, freshRing, LinkError, type Moment, readLink, writeLink } from "../experiment.ts";
 import type { Lesson } from "../lesson.ts";
+import { decodeLessons, LessonFileError } from "../lesson_file.ts";
+import { promiseOf, promises } from "../promises.ts";
+import type { Run } from "../run.ts";
 import { Timeline } from "../timeline.ts";
 import { ringsOf, viewOf } from "../view.ts";
 import { readWorkLink, workPrefix } from "../work.ts";
@@ -17,10 +20,8 @@ import { AddressBar } from "./address_bar.ts";
 import { Chosen } from "./chosen.ts";
 import { copy } from "./clipboard.ts";
 import { openFilm } from "./film.ts";
-import { showGuarantees } from "./guarantees.ts";
 import { HandIn } from "./hand_in.ts";
 import { LessonCard } from "./lesson_card.ts";
-import { loadOwnLessons } from "./own_lessons.ts";
 import { Progress } from "./progress.ts";
 import { closeReview, showReview } from "./review_page.ts";
 import { Stage } from "./stage.ts";
@@ -446,3 +447,43 @@ find("ring", HTMLAnchorElement).hidden = !location.pathname.endsWith("/_ring/lab
 startTheme(find("theme", HTMLButtonElement));
 if (!openFilm()) startLab();
 confirmStart();
+
+/** Shows the guarantees of a run, and its planted bug unless that is hidden. */
+function showGuarantees({ broken, experiment: { bug } }: Run): void {
+  const found = broken && promiseOf(broken.check);
+  const items = promises.map((promise) => {
+    if (broken === undefined || promise !== found) return element("li", {}, promise.text);
+    const what = `${promise.text}. At ${formatTime(broken.at)}: ${broken.message}.`;
+    return element("li", { class: "broken" }, what);
+  });
+  find("promises", HTMLElement).replaceChildren(...items);
+  find("planted", HTMLElement).hidden = isHunted(bug);
+  find("show-bug", HTMLButtonElement).hidden = bug === "";
+}
+
+/** Loads a teacher's lessons from the file that the address names, `?lessons=week3.txt`, or says why it cannot. */
+async function loadOwnLessons(): Promise<{ own: readonly Lesson[]; problem: string }> {
+  const path = new URLSearchParams(location.search).get("lessons");
+  try {
+    return { own: path === null ? [] : decodeLessons(await download(path)), problem: "" };
+  } catch (error) {
+    if (!(error instanceof LessonFileError)) throw error;
+    return { own: [], problem: `The lessons in "${path}" cannot be read: ${error.message}.` };
+  }
+}
+
+async function download(path: string): Promise<Uint8Array<ArrayBuffer>> {
+  if (location.protocol === "file:") {
+    throw new LessonFileError("the lab has to come from a web server, such as ring lab --lessons");
+  }
+  try {
+    // Only from the lab's own site: a link must not show the text of a stranger under its address.
+    const url = path.replace(/[%#?]/g, encodeURIComponent);
+    const response = await fetch(url, { mode: "same-origin", cache: "no-cache" });
+    if (!response.ok) throw new LessonFileError(`the web server answers ${response.status}`);
+    return new Uint8Array(await response.arrayBuffer());
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    throw new LessonFileError("the download failed; the file has to be on the same site as the lab");
+  }
+}
