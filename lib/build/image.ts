@@ -93,7 +93,6 @@ export async function writeImage(output: string, options: ImageOptions): Promise
   await Deno.writeFile(output, archive, { createNew: true });
 }
 
-/** A layer of an image. */
 interface Layer {
   /** The compressed tar file. */
   readonly data: Uint8Array<ArrayBuffer>;

@@ -8,7 +8,6 @@ export function withoutSettings(directory: string): Record<string, string> {
   return { ...Object.fromEntries(names.map((name) => [name, ""])), XDG_CONFIG_HOME: directory };
 }
 
-/** The answer of a server. */
 export interface LocalAnswer {
   readonly status: number | undefined;
   readonly contentType: string | undefined;

@@ -34,7 +34,6 @@ export interface Plan {
   readonly site?: string;
 }
 
-/** The options of {@linkcode readPlan}. */
 export interface PlanOptions {
   /** The purpose of the plan, for error messages: for example `get "a.css"`. */
   readonly purpose?: string | undefined;

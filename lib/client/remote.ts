@@ -55,7 +55,6 @@ export interface RemoteOptions {
 /** How often a waiting command asks for the servers, in milliseconds. */
 const followMs = 10_000;
 
-/** Options of {@linkcode Remote.each}. */
 export interface EachOptions<Item, Result> {
   /** Handles one item. Its connection is used by nobody else meanwhile. */
   readonly act: (client: RingClient, item: Item) => Promise<Result>;

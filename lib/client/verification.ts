@@ -35,7 +35,6 @@ export type Standing = { readonly member: Member; readonly status: StatusAnswer 
   readonly reason: string;
 };
 
-/** The options of {@linkcode verifyMember}. */
 export interface VerifyOptions extends ConnectOptions {
   /** Gets the status of the member at each heartbeat. */
   readonly onStatus?: (status: StatusAnswer) => void;

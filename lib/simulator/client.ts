@@ -45,7 +45,6 @@ export interface Load {
   readonly burstMax: number;
 }
 
-/** The options of a {@linkcode Client}. */
 export interface ClientOptions {
   readonly name: string;
   readonly random: Random;

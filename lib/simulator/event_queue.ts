@@ -6,7 +6,6 @@
 import { BinaryHeap } from "@std/data-structures/binary-heap";
 import { assertCheck } from "./failure.ts";
 
-/** A future event. */
 interface Event {
   readonly at: number;
   readonly sequence: number;

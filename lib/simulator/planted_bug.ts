@@ -13,7 +13,6 @@ export interface PlantedBug {
 type Rewrite = (effect: Effect) => readonly Effect[];
 type WriteEffect = Extract<Effect, { type: "write" }>;
 
-/** All planted bugs. */
 export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a write is acknowledged before it is on disk",

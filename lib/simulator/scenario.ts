@@ -77,7 +77,6 @@ const faultsFrom = 6_000;
 const untilMin = 14_000;
 const untilMax = 40_000;
 
-/** Draws a scenario. */
 export function drawScenario(random: Random): Scenario {
   const until = random.between(untilMin, untilMax);
   return {

@@ -1,7 +1,6 @@
 /** Kinds of seeds: each adds other events to servers, clients and faults. */
 import type { SimulationOptions } from "./simulation.ts";
 
-/** All kinds. */
 export const seedKinds = [
   "plain",
   "links",

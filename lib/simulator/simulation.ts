@@ -64,7 +64,6 @@ const closedPortChance = 0.4;
 
 type SiteVariant = SimulationOptions & { readonly weight: number };
 
-/** Options of a simulation. */
 export interface SimulationOptions {
   /** Creates the core of each server: the real `Node` unless given. */
   readonly createCore?: (options: NodeOptions) => Core;
@@ -109,7 +108,6 @@ export interface Stage {
   readonly trace: Trace;
 }
 
-/** The result of a seed. */
 export interface SimulationResult {
   readonly seed: number;
   /** The check that failed; absent if all passed. */

@@ -20,7 +20,6 @@ import type { Trace } from "./trace.ts";
  */
 const inFlightMax = sendQueueBytesMax / 1024;
 
-/** Options of a {@linkcode World}. */
 export interface WorldOptions {
   readonly seed: string;
   readonly trace: Trace;

@@ -2,7 +2,6 @@
 import { agrees } from "../runtime/question.ts";
 import { LocalError } from "./local_error.ts";
 
-/** Options of {@linkcode assertConsent}. */
 interface Consent {
   /** Whether the command has `--yes`. */
   readonly yes?: boolean | undefined;

@@ -42,7 +42,6 @@ const writtenBytes = 1024 * 1024;
 /** Sends the request for a file. */
 type Request<File> = (client: RingClient, file: File, options?: GetOptions) => Promise<Download>;
 
-/** Options of {@linkcode receive}. */
 export interface ReceiveOptions<File> {
   readonly request: Request<File>;
   /** A free temporary path for a file, on the same disk as its destination. */

@@ -13,7 +13,6 @@ import type { GivenFlags } from "../flags/parse_flags.ts";
 /** How long an invitation can be valid, in milliseconds. */
 const validRange = { min: 60_000, max: invitedMsMax };
 
-/** `ring invite`. */
 export const inviteCommand: Command = {
   usage: `\
   ring invite                      run this in a server's folder, or after ring join

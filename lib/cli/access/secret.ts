@@ -3,7 +3,6 @@ import { Secret } from "../../protocol/wire/secret.ts";
 import type { Command } from "../command.ts";
 import { changeSecretCommand } from "./change_secret.ts";
 
-/** `ring secret`. */
 export const secretCommand: Command = {
   usage: `\
   (umask 077; ring secret > secret)    save it in a file that only you can read

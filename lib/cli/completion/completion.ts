@@ -9,7 +9,6 @@ import { scripts } from "./scripts.ts";
 /** The most names of the ring that are offered. */
 const namesMax = 1000;
 
-/** `ring completion`. */
 export const completionCommand: Command<string> = {
   argument: { value: "SHELL", choices: [...scripts.keys()] },
   usageTitle: "Add the line for your shell to its file, and open a new terminal",

@@ -9,7 +9,6 @@ import { readRingFolder } from "../flags/ring_names.ts";
 import { columns } from "../output.ts";
 import { previewHeader, previewId, previewUrls } from "./publish.ts";
 
-/** `ring deploys`. */
 export const deploysCommand: Command<string> = {
   usage: `\
   ring deploys                   list previews and deploys, the newest first

@@ -27,7 +27,6 @@ const sizeColumns = 7;
 export const partialText =
   "some files are missing, which only a server that is off has. Start that server, or see `ring status`";
 
-/** `ring list`. */
 export const listCommand: Command<ListOptions> = {
   argument: { value: "[PREFIX]", optional: true, existing: true, isInRing: true },
   usage: `\

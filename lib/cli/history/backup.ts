@@ -21,7 +21,6 @@ import { Tally } from "../files/tally.ts";
 import { dryRunFlag, yesFlag } from "../flags/common_flags.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 
-/** `ring backup`. */
 export const backupCommand: Command<BackupOptions> = {
   argument: { value: "FOLDER" },
   usage: `\

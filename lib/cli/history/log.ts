@@ -20,7 +20,6 @@ import { columns } from "../output.ts";
 /** How many commands `ring log` shows. */
 const logLengthDefault = 20;
 
-/** `ring log`. */
 export const logCommand: Command<number> = {
   usage: `\
   ring log                 show the last ${logLengthDefault} commands
@@ -37,7 +36,6 @@ export const logCommand: Command<number> = {
   run: showLog,
 };
 
-/** `ring versions`. */
 export const versionsCommand: Command<string> = {
   argument: { value: "NAME", existing: true, isInRing: true },
   usage: `\

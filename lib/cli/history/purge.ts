@@ -33,7 +33,6 @@ const copiesElsewhere =
   "ring.db.damaged-… in the servers' folders. If a file was copied, purge the " +
   "copy, too. If it had a password or a key, change that";
 
-/** `ring purge`. */
 export const purgeCommand: Command<PurgeOptions> = {
   argument: { value: "NAME", existing: true, isInRing: true },
   usage: `\
@@ -71,7 +70,6 @@ or a key, change it.
   },
 };
 
-/** The options of `ring purge`. */
 export type PurgeOptions = {
   readonly name: string;
   readonly yes: boolean;

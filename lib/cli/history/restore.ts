@@ -42,7 +42,6 @@ import { describeCommand, findCommand } from "./log.ts";
 import { describeStuckMirrors } from "./stuck_mirrors.ts";
 import { PlanProgress, showUndoEstimate } from "./undo_progress.ts";
 
-/** `ring undo`. */
 export const undoCommand: Command<UndoOptions> = {
   argument: { value: "[ID]", optional: true },
   usage: `\
@@ -66,7 +65,6 @@ After a later deploy, use \`ring publish ID\`. A key can undo its own deploy by 
   },
 };
 
-/** `ring restore`. */
 export const restoreCommand: Command<RestoreOptions | BackupSource | TrashSource> = {
   argument: { value: "NAME", existing: true, isInRing: true },
   usage: `\

@@ -3,7 +3,6 @@ import { isLive } from "../../ring/membership/member.ts";
 import { countText } from "../../runtime/counts.ts";
 import type { Command } from "../command.ts";
 
-/** `ring gc`. */
 export const gcCommand: Command = {
   usage: `\
   ring gc

@@ -27,7 +27,6 @@ const unexplainedMs = 3000;
 /** The pause between two lines about the wait for another server, in milliseconds. */
 const progressMs = 5000;
 
-/** `ring leave`. */
 export const leaveCommand: Command = {
   usage: `\
   ring leave --ip 10.0.0.1

@@ -61,7 +61,6 @@ export type RingSecret =
   /** Present if the server has data, and its invitation has ended. */
   & { readonly isInvitationSpent?: true };
 
-/** Options of {@linkcode findRingSecret}. */
 export interface FindOptions {
   /** The secret in the file that the command names. */
   readonly given?: Secret | undefined;

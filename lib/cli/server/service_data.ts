@@ -9,7 +9,6 @@ import { shellWord } from "../../sync/words.ts";
 import { isNewcomer, type ServeCommand } from "./server_flags.ts";
 import { folderOf, isServerFolder, portsWithData, readRunning } from "./server_folder.ts";
 
-/** Options of {@linkcode assertNoDataLeft}. */
 export interface DataCheck {
   /** Whether the caller is the starting service. Then a server that uses the data is another process. */
   readonly isStarting?: boolean;

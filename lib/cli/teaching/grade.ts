@@ -22,7 +22,6 @@ const answerMs = 5_000;
 
 const jobsDefaultMax = 8;
 
-/** `ring grade`. */
 export const gradeCommand: Command<GradeOptions> = {
   headline: "ring grade: write a ring of your own, and find the shortest run that breaks it",
   argument: { value: "PROGRAM", many: true, optional: true },

@@ -27,7 +27,6 @@ const portDefault = 8040;
 /** A part of the lab's `index.html` in every release. */
 const labTitle = "<title>ring lab</title>";
 
-/** `ring lab`. */
 export const labCommand: Command = {
   usage: `\
   ring lab                        prints an address to open in a browser; Ctrl-C stops it

@@ -51,7 +51,6 @@ const endings: Readonly<Partial<Record<AccessRow["kind"], Ending>>> = {
   },
 };
 
-/** Shows the dialog. */
 export async function showAccess(): Promise<void> {
   const list = element("div", {}, element("p", { class: "soft" }, "Asking all servers…"));
   const result = element("div", { role: "status" });

@@ -54,7 +54,6 @@ export class Changes {
     return (this.#lists.get(write.stamp) ?? []).map((file) => recordOfListed(file, write));
   }
 
-  /** Handles a record that a server has stored. */
   handleStored({ process }: Server, { name, stamp }: FileRecord): void {
     if (name !== changeName || process === undefined) return;
     const stored = this.#stored.get(process) ?? new Set();

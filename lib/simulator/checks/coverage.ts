@@ -75,7 +75,6 @@ export class Coverage {
     );
   }
 
-  /** Handles a REPORT. */
   handleReport({ disk, process }: Server, { circle }: Report): void {
     const name = nameOf(circle);
     const known = this.#reports.get(name) ?? new Map();

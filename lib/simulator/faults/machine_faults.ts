@@ -26,7 +26,6 @@ const dropMs = 500;
 /** How soon a scrub finds damaged files, in milliseconds. */
 const scrubMsMax = 30_000;
 
-/** Faults of disks. */
 export const diskFaults: readonly [Fault, ...Fault[]] = [
   { name: "disk full", weight: 4, inject: (context) => fill(context, pickSome(context)) },
   { name: "all disks full", weight: 2, inject: (context) => fill(context, context.world.servers) },

@@ -42,7 +42,6 @@ export const routerFaults: readonly [Fault, ...Fault[]] = [
 /** Two servers; the first cannot reach the second. */
 type Pair = readonly [Server, Server];
 
-/** Faults of the network. */
 export const networkFaults: readonly [Fault, ...Fault[]] = [
   { name: "partition: two halves", weight: 4, inject: (context) => cut(context, halves) },
   { name: "partition: one alone", weight: 3, inject: (context) => cut(context, alone) },

@@ -33,7 +33,6 @@ const resendMs = 200;
 /** The longest of these times: a real server would have opened a new connection by then, and sent the rest. */
 const resendMsMax = 2_000;
 
-/** Options of {@linkcode Links}. */
 export interface LinksOptions {
   readonly random: Random;
   readonly now: () => number;
@@ -72,7 +71,6 @@ export class Links {
     return this.#vary(this.#delayMsOf(from, to));
   }
 
-  /** Opens a stream. */
   open(route: Route): Stream {
     const queue = this.#queueOf(`${hostOf(route.from)} to ${hostOf(route.to)}`);
     const leastMs = this.#delayMsOf(route.from, route.to);
@@ -124,7 +122,6 @@ interface StreamOptions extends LinksOptions {
   readonly delayMs: () => number;
 }
 
-/** Options of {@linkcode Stream.send}. */
 interface SendOptions {
   /** Called when the data has left, with the virtual time at which it will arrive. */
   readonly onLeave?: (arrivesAt: number) => void;
@@ -224,7 +221,6 @@ export class Stream {
   }
 }
 
-/** Options of a {@linkcode FairQueue}. */
 export interface FairQueueOptions {
   readonly bytesPerMs: number;
   readonly now: () => number;

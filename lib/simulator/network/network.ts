@@ -77,7 +77,6 @@ export interface Travel {
   readonly arrivesAt: number;
 }
 
-/** Options of a {@linkcode Network}. */
 export interface NetworkOptions {
   /** The quality until all faults end. */
   readonly quality: NetworkQuality;

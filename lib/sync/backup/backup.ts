@@ -62,7 +62,6 @@ const listingsMax = 3;
 /** Only the owner has access to a new backup: it also has the private files. */
 const folderMode = 0o700;
 
-/** The options of {@linkcode makeBackup}. */
 export interface BackupOptions extends RetentionFlags {
   readonly folder: string;
   readonly tally: BackupTally;

@@ -123,7 +123,6 @@ function incarnationIn({ id, members }: StatusAnswer): number | undefined {
   return members.find((member) => member.id === id)?.incarnation;
 }
 
-/** Finds the tombstones of these names. */
 async function findTombstones(client: RingClient, names: ReadonlySet<string>): Promise<readonly FileRecord[]> {
   const found: FileRecord[] = [];
   for (const prefix of new Set(names.values().map((name) => kindOf(name)?.prefix ?? ""))) {

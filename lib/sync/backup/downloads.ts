@@ -24,7 +24,6 @@ const roundsMax = 5;
 const fullSeriesText = "Older backups are deleted only after a complete one, so a lower --keep frees nothing now: " +
   "delete the oldest dated folders yourself";
 
-/** The options of {@linkcode Downloads}. */
 interface DownloadOptions {
   readonly folder: BackupFolder;
   readonly tally: BackupTally;

@@ -20,7 +20,6 @@ import { type BackedFile, stampOf } from "./backup_list.ts";
 import { unpublishedPlaces } from "./backup_privacy.ts";
 import { backedFile, listRing, missingMarkers, type RingFiles } from "./backup_records.ts";
 
-/** The last backup. */
 export interface LastBackup {
   readonly files: readonly BackedFile[];
   /** The IDs of the servers of its ring, if its list has them. */
@@ -29,7 +28,6 @@ export interface LastBackup {
   readonly folders: readonly string[];
 }
 
-/** The next backup. */
 export interface NextFiles {
   readonly ring: RingFiles;
   /** Whether all servers are others than last time. Then nothing is kept: the stamps of two rings have no order. */

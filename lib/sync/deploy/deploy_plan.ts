@@ -17,7 +17,6 @@ import { planRemembering, spareRule } from "./spared_files.ts";
  */
 export const restMs = { upload: 200, deletion: 2000, drastic: 10_000, writing: 60_000 };
 
-/** The plan of a deploy. */
 export interface DeployPlan extends SyncPlan {
   /** The files that it has compared. */
   readonly sides: SyncSides;

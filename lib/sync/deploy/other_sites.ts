@@ -17,7 +17,6 @@ const connectMs = 3000;
 
 /** A folder to sync, and the same folder of the ring. */
 interface SyncedFolder {
-  /** The local files. */
   readonly files: readonly Pick<LocalFile, "name">[];
   /** The files of the ring. */
   readonly listed: readonly FileRecord[];

@@ -72,7 +72,6 @@ export async function findStaged(client: RingClient, step: Upload): Promise<Stag
   }
 }
 
-/** Options of {@linkcode putFile}. */
 export interface PutFileOptions {
   /** Gives the next connection if that of a large file breaks. */
   readonly remote: Remote;

@@ -48,7 +48,6 @@ export type Result =
   /** The program has exceeded a limit in an earlier task. */
   | { readonly verdict: "skipped"; readonly task: Task };
 
-/** Options of {@linkcode grade}. */
 export interface GradeOptions {
   readonly tasks: readonly Task[];
   /** Determines all plans. */

@@ -35,7 +35,6 @@ export interface Workplace {
   readonly signal: AbortSignal;
 }
 
-/** A language. */
 export interface Language extends SourceFiles {
   readonly name: string;
   readonly template: string;
@@ -49,7 +48,6 @@ const javaFlags = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfD
 const javaMain = /\bvoid\s+main\s*\(/;
 const goMain = /^func\s+main\s*\(/m;
 
-/** All languages. */
 export const languages: readonly Language[] = [
   {
     name: "python",

@@ -13,7 +13,6 @@ import {
 import { type Ask, type Plan, serverNames, type Start, type Step } from "./plan.ts";
 import type { Request } from "./protocol.ts";
 
-/** One task. */
 export interface Task {
   /** From 1. */
   readonly number: number;

@@ -30,7 +30,6 @@ export const actionTypes = [
   ...["mend", "settle"] as const,
 ] as const;
 
-/** One action. */
 export interface Action {
   readonly type: typeof actionTypes[number];
   /** The name of a server, such as `B`; of several for `part`, such as `AB`; empty for the whole ring. */

@@ -32,7 +32,6 @@ export type Subject = {
   readonly faults?: readonly number[];
 };
 
-/** One experiment. */
 export interface Experiment {
   readonly subject: Subject;
   /** The seed of all random numbers. */

@@ -1,6 +1,5 @@
 /** The guarantees of a ring, in short, and the simulator's checks for each. */
 
-/** One promise. */
 export interface Promised {
   readonly text: string;
   /** The names of the checks that fail if it is broken. */
