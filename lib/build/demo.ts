@@ -6,6 +6,7 @@
 import { Buffer } from "node:buffer";
 import { join, resolve as absolute } from "node:path";
 import { fileURLToPath } from "node:url";
+import { onSignals } from "../runtime/signals.ts";
 import { compileRing } from "./compile.ts";
 import { getDirectly, withoutSettings } from "./local_ring.ts";
 import { BuildError, runBuild } from "./run_deno.ts";
@@ -39,12 +40,6 @@ interface Listening {
   readonly web: string;
 }
 
-async function build(): Promise<void> {
-  say("Build the executable.");
-  show("deno", ["task", "compile"]);
-  await compileRing(indent);
-}
-
 async function showRing(demo: Demo): Promise<void> {
   say("Start a server. It is a ring by itself.");
   const first = await startServer(demo, []);
@@ -53,7 +48,7 @@ async function showRing(demo: Demo): Promise<void> {
   say("Start a third server, also after the first. It comes between the two.");
   const third = await startServer(demo, ["--prev-port", first.port]);
   for (const { server } of [first, second, third]) {
-    indent(await server.waitForLine(ringOf(3), ringMsMax));
+    indent(await server.waitForLine(/^ring (\S+ -> ){3}\(\S+\)$/, ringMsMax));
   }
   say(`The web UI at ${first.web}_ring/ shows the ring while it runs.`);
 
@@ -71,9 +66,8 @@ async function showRing(demo: Demo): Promise<void> {
   show("kill", ["-9", String(second.server.pid)]);
   const killedAt = performance.now();
   await second.server.stop("SIGKILL");
-  for (const { server } of [first, third]) {
-    indent(await server.waitForLine(withoutPort(second.port), ringMsMax));
-  }
+  const ringOfTwo = new RegExp(`^ring (?!.*:${second.port}\\b)(\\S+ -> ){2}\\(\\S+\\)$`);
+  for (const { server } of [first, third]) indent(await server.waitForLine(ringOfTwo, ringMsMax));
   indent(`(after ${Math.round(performance.now() - killedAt)} ms)`);
 
   say("The files are still there.");
@@ -144,16 +138,6 @@ async function runClient(flags: readonly string[]): Promise<void> {
   if (code !== 0) throw new BuildError(`The client failed: its exit code is ${code}.`);
 }
 
-/** Matches the line for a ring with this many servers. */
-function ringOf(members: number): RegExp {
-  return new RegExp(`^ring (\\S+ -> ){${members}}\\(\\S+\\)$`);
-}
-
-/** Matches the line for a ring of two servers, neither of which is on this port. */
-function withoutPort(port: string): RegExp {
-  return new RegExp(`^ring (?!.*:${port}\\b)(\\S+ -> ){2}\\(\\S+\\)$`);
-}
-
 function say(sentence: string): void {
   console.log(`\n${sentence}`);
 }
@@ -166,15 +150,10 @@ function indent(text: string): void {
   if (text !== "") console.log(text.trimEnd().replaceAll(/^/gm, "    "));
 }
 
-async function cleanUp(demo: Demo): Promise<void> {
-  await Promise.all(demo.servers.map((server) => server.stop("SIGKILL")));
-  await Deno.remove(demo.directory, { recursive: true });
-}
-
 /** Runs the demonstration, cleans up in any case, and returns the exit code. */
 async function showRingAndCleanUp(): Promise<number> {
   const { promise: interrupted, resolve } = Promise.withResolvers<void>();
-  for (const signal of ["SIGINT", "SIGTERM"] as const) Deno.addSignalListener(signal, resolve);
+  onSignals(["SIGINT", "SIGTERM"], () => resolve());
   const directory = await Deno.makeTempDir({ prefix: "ring-demo-" });
   // The current folder may have the `ring-data/` of another ring, whose address and secret a client would use.
   for (const name of [ring, sampleFiles]) await Deno.symlink(absolute(name), absolute(directory, name));
@@ -187,13 +166,16 @@ async function showRingAndCleanUp(): Promise<number> {
       interrupted.then(() => demo.isOver ? 0 : exitCodeInterrupted),
     ]);
   } finally {
-    await cleanUp(demo);
+    await Promise.all(demo.servers.map((server) => server.stop("SIGKILL")));
+    await Deno.remove(directory, { recursive: true });
   }
 }
 
 async function main(): Promise<void> {
   Deno.chdir(fileURLToPath(new URL("../../", import.meta.url)));
-  await build();
+  say("Build the executable.");
+  show("deno", ["task", "compile"]);
+  await compileRing(indent);
   Deno.exit(await showRingAndCleanUp());
 }
 

@@ -11,9 +11,10 @@ import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { basename, dirname, join, resolve } from "node:path";
 import { gzipSync } from "node:zlib";
+import { onSignals } from "../runtime/signals.ts";
 import { isolationFlags } from "./permissions.ts";
 import { type ProgramFiles, writeProgramFiles } from "./program_files.ts";
-import { BuildError, runDeno } from "./run_deno.ts";
+import { BuildError, makeTempFolder, runDeno } from "./run_deno.ts";
 import { fillScript } from "./start_script.ts";
 
 /**
@@ -170,15 +171,9 @@ async function writeInPlace(
   write: (path: string, signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const interruption = new AbortController();
-  const interrupt = () => interruption.abort(new BuildError("The build was interrupted."));
-  Deno.addSignalListener("SIGINT", interrupt);
-  const directory = await Deno.makeTempDir({ dir: resolve(dirname(output)), prefix: ".ring-build-" });
-  try {
-    const path = join(directory, basename(output));
-    await write(path, interruption.signal);
-    await Deno.rename(path, output);
-  } finally {
-    Deno.removeSignalListener("SIGINT", interrupt);
-    await Deno.remove(directory, { recursive: true });
-  }
+  using _ = onSignals(["SIGINT"], () => interruption.abort(new BuildError("The build was interrupted.")));
+  await using folder = await makeTempFolder({ dir: resolve(dirname(output)), prefix: ".ring-build-" });
+  const path = join(folder.path, basename(output));
+  await write(path, interruption.signal);
+  await Deno.rename(path, output);
 }

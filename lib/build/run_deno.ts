@@ -2,6 +2,7 @@
 import { fileURLToPath } from "node:url";
 import { wrapScript } from "../cli/start/script.ts";
 import type { BundleForm } from "../cli/start/start.ts";
+import { ignoring } from "../runtime/errors.ts";
 import { noteBundle } from "./notices.ts";
 
 /** The build has failed for a reason that the user can fix. The message tells the user. */
@@ -111,13 +112,8 @@ export async function bundleProgram({ main, output, form, isClient, importMap }:
 /** The beginning of the hash of the commit that is built; empty outside a clone. */
 function findCommit(): string {
   const args = ["--git-dir", fileURLToPath(new URL("../../.git", import.meta.url)), "rev-parse", "HEAD"];
-  try {
-    const { success, stdout } = new Deno.Command("git", { args, stderr: "null" }).outputSync();
-    return success ? new TextDecoder().decode(stdout).slice(0, 8) : "";
-  } catch (error) {
-    if (error instanceof Deno.errors.NotFound) return "";
-    throw error;
-  }
+  const git = ignoring([Deno.errors.NotFound], () => new Deno.Command("git", { args, stderr: "null" }).outputSync());
+  return git?.success ? new TextDecoder().decode(git.stdout).slice(0, 8) : "";
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Finds the program in a student's folder. */
 import { extname, join } from "node:path";
+import { ignoring } from "../../runtime/errors.ts";
 import { programs } from "../../runtime/system/processes.ts";
 import { SetupError } from "./child.ts";
 
@@ -76,12 +77,9 @@ export function listFolder(folder: string): Record<"files" | "folders", readonly
     !name.startsWith(".") && !toolFolders.includes(name)
   ).sort();
   const { files = [], folders = [] } = Object.groupBy(names, (name) => {
-    try {
-      const { isFile, isDirectory } = Deno.statSync(join(folder, name));
-      return isFile ? "files" : isDirectory ? "folders" : "others";
-    } catch {
-      return "others"; // a broken link
-    }
+    // A broken link is neither.
+    const { isFile, isDirectory } = ignoring([Error], () => Deno.statSync(join(folder, name))) ?? {};
+    return isFile ? "files" : isDirectory ? "folders" : "others";
   });
   return { files, folders };
 }

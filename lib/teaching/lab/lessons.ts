@@ -91,7 +91,7 @@ export const lessons: readonly Lesson[] = [
     text: "A network can break in the middle. Then no server can tell whether the others are dead or " +
       "only unreachable.",
     question: "Two servers cannot reach the other two. What happens to a write on one side?",
-    choices: writeChoices(writeAfterSplit),
+    choices: writeChoices((run) => writeAfter(run, "part")),
     task: "Cut the network in two, put a file, and wait until there are two rings. The button " + "+5 s helps.",
     controls: ["part", "put", "time"],
     speed: calmly,
@@ -197,7 +197,7 @@ export const lessons: readonly Lesson[] = [
     title: "A link that fails in one direction",
     text: "Sometimes only one connection between two servers fails, and only in one direction.",
     question: "A server cannot send to the next one. All other links work. What happens to a write?",
-    choices: writeChoices(writeAfterCut),
+    choices: writeChoices((run) => writeAfter(run, "cut")),
     task: "Click a server. Below the picture, under “It can send to”, click the next server on the " +
       "circle to cut that link. Go 5 s ahead, put a file, and wait for the answer.",
     controls: ["links", "put", "time"],
@@ -276,17 +276,9 @@ function interruptedWrite(run: Run): TimedAnswer | undefined {
   });
 }
 
-/** The answer to the first write that began after the last split. */
-function writeAfterSplit(run: Run): TimedAnswer | undefined {
-  return writeAfter(run, actionsOf(run, "part").at(-1)?.at ?? Infinity);
-}
-
-/** The answer to the first write that began after the last cut of a link. */
-function writeAfterCut(run: Run): TimedAnswer | undefined {
-  return writeAfter(run, actionsOf(run, "cut").at(-1)?.at ?? Infinity);
-}
-
-function writeAfter(run: Run, moment: number): TimedAnswer | undefined {
+/** The answer to the first write that began after the last action of a type. */
+function writeAfter(run: Run, type: Action["type"]): TimedAnswer | undefined {
+  const moment = actionsOf(run, type).at(-1)?.at ?? Infinity;
   const put = actionsOf(run, "put").find(({ at }) => at > moment);
   return put && answersTo(run, "PUT", put.at).at(-1);
 }

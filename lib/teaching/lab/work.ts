@@ -2,6 +2,7 @@
  * A student's work: answers, solutions and own experiments. The browser keeps it as JSON, and a link hands it in:
  * `#work=`, then that JSON, compressed with zlib, in base64url.
  */
+import { ignoring } from "../../runtime/errors.ts";
 import { packText, unpackText } from "../grade/link_text.ts";
 import { LinkError, readLink } from "./experiment.ts";
 
@@ -108,12 +109,9 @@ export async function readWorkLink(text: string): Promise<Work> {
 }
 
 function parseJson(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch (error) {
-    if (error instanceof SyntaxError) throw damaged();
-    throw error;
-  }
+  const value: unknown = ignoring([SyntaxError], () => JSON.parse(json));
+  if (value === undefined) throw damaged();
+  return value;
 }
 
 function decodeFields(value: unknown): ReadonlyMap<string, unknown> {

@@ -20,7 +20,8 @@ export class Picture {
   #host;
   #svg = shape("svg", { class: "picture", role: "group", "aria-label": "The ring" });
   #arcs = shape("g", { class: "arcs", "aria-hidden": "true" });
-  #travels = shape("g", { class: "travels", "aria-hidden": "true" });
+  /** The element for messages. */
+  readonly travels = shape("g", { class: "travels", "aria-hidden": "true" });
   #marks = shape("g", { class: "marks" });
   #byId = new Map<string, ServerMark>();
   /** In the order of the circle, from this server on. */
@@ -36,14 +37,9 @@ export class Picture {
   constructor(host: HTMLElement, onFrame: (now: number) => boolean) {
     this.#host = host;
     this.#onFrame = onFrame;
-    this.#svg.append(this.#arcs, this.#travels, this.#marks);
+    this.#svg.append(this.#arcs, this.travels, this.#marks);
     host.prepend(this.#svg);
     new ResizeObserver(() => this.#layOut()).observe(host);
-  }
-
-  /** The element for messages. */
-  get travels(): SVGGElement {
-    return this.#travels;
   }
 
   /** The radius of the circle, in pixels. */
