@@ -5,8 +5,8 @@
 import { hash } from "node:crypto";
 import { basename, dirname } from "node:path";
 import { escapeXml } from "../../protocol/xml.ts";
+import { system } from "../../runtime/system/system.ts";
 import { MirroredFolder } from "../../sync/mirror/notice/mirrored_folder.ts";
-import { shellWord } from "../../sync/words.ts";
 import type { Variables } from "../flags/variables.ts";
 import { mirrorCommand } from "../mirror/mirror.ts";
 import { readFolderCommand } from "./service_flags.ts";
@@ -56,11 +56,10 @@ function systemdUnit(
   words: readonly string[],
   { name, state, folder }: { name: string; state: string; folder: string },
 ): string {
+  const line = words.slice(1).map((word) => system.shellWord(word)).join(" ").replaceAll("\n", " ");
   return `\
 # ~/.config/systemd/user/${name}.service, made by \`ring service mirror\`. To start it:
-#   ring ${
-    words.slice(1).map(shellWord).join(" ").replaceAll("\n", " ")
-  }      the first time, to see what it does; end it with Ctrl-C
+#   ring ${line}      the first time, to see what it does; end it with Ctrl-C
 #   systemctl --user enable --now ${name}
 # To keep it running while you are logged out: loginctl enable-linger
 ` + mirrorUserUnit({
