@@ -68,7 +68,7 @@ export class Household implements AsyncDisposable {
   /** Runs a command, whose words are separated by spaces. Returns its output, and throws if it fails. */
   async ring(line: string, options?: RunOptions): Promise<string> {
     const env = { XDG_CONFIG_HOME: this.#machine.path("config"), ...options?.env };
-    const words = [...line.split(" "), ...this.#asked.clientFlags];
+    const words = [...line.split(" "), ...this.#asked.clientFlags, "--timeout", "30m"];
     const { code, stdout, stderr } = await this.#machine.run(words, { withinMs: 1_800_000, ...options, env });
     if (code !== 0) throw new Error(`ring ${line} has ended with ${code}: ${stderr.slice(-2000)}`);
     return stdout;
