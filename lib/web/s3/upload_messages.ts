@@ -4,6 +4,7 @@
  */
 import type { ClientFile } from "../../files/client_file.ts";
 import { StatusError } from "../../files/problem.ts";
+import { within } from "../../runtime/clock.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { limitedLogger } from "../../runtime/log.ts";
 import type { Facts } from "../../protocol/records/facts.ts";
@@ -161,7 +162,7 @@ export function describeJoined(
  * An error then follows in the XML, as from Amazon.
  */
 export async function replyWhenDone(work: Promise<string>, requestId: string): Promise<Reply> {
-  const result = await resultSoon(work);
+  const result = await within(patienceMs, work);
   return { headers: { "Content-Type": "application/xml" }, body: result ?? spaced(work, requestId) };
 }
 
@@ -170,7 +171,7 @@ export async function replyWhenDone(work: Promise<string>, requestId: string): P
  * some clients take any XML after the status 200 for a copy, and would delete the source of a move.
  */
 export async function replyWhenCopied(work: Promise<string>): Promise<Reply> {
-  const result = await resultSoon(work, interimMs);
+  const result = await within(interimMs, work);
   const logged = () =>
     work.catch((cause) => {
       log.warn(() => `Cannot copy an object: ${messageOf(cause)}`);
@@ -197,22 +198,9 @@ function afterSpaces(work: Promise<string>): AsyncGenerator<string> {
   return (async function* () {
     yield '<?xml version="1.0" encoding="UTF-8"?>\n';
     for (;;) {
-      const result = await resultSoon(work);
+      const result = await within(patienceMs, work);
       if (result !== undefined) return yield result.replace(/^<\?xml.*\?>\n/, "");
       yield " ";
     }
   })();
-}
-
-/** The result of some work; `undefined` if it takes longer than `waitMs`. */
-async function resultSoon<Result>(work: Promise<Result>, waitMs = patienceMs): Promise<Result | undefined> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const late = new Promise<undefined>((resolve) => {
-    timer = setTimeout(() => resolve(undefined), waitMs);
-  });
-  try {
-    return await Promise.race([work, late]);
-  } finally {
-    clearTimeout(timer);
-  }
 }
