@@ -29,6 +29,12 @@ const slips: readonly (readonly [string, Record<string, string | undefined>, str
   ["has an empty _headers", { "site/_headers": "" }, lost],
   ["has a mistyped path", { "site/_headers": rulesFor("/member/*") }, lost],
   ["lacks _headers, and has new pages", { "site/_headers": undefined, "site/members/a.txt": "new" }, lost],
+  [
+    "has renamed the folder, and left a notice",
+    { "site/members": undefined, "site/members/index.html": "We have moved", "site/club/a.txt": "a" },
+    lost,
+  ],
+  ["has renamed the folder, and left redirects", { "site/members/a.txt": "See /club/", "site/club/a.txt": "a" }, lost],
   ["has only the consent of its launch", { "site/_headers": consentFor("/*") }, lost],
 ];
 
@@ -40,6 +46,31 @@ for (const [slip, texts, refusal] of slips) {
     assertEquals(exitCode, 1);
     assertStringIncludes(output, refusal);
     assertEquals(await statusesOf(owner, "/members/a.txt", "/club/a.txt"), [401, 404]);
+  });
+}
+
+/** Builds that publish something from a protected folder which stays in use. */
+const publications: Record<string, Record<string, string | undefined>> = {
+  "moves a draft to the posts": { "site/members/b.txt": undefined, "site/posts/b.txt": "b" },
+  "also changes all other drafts": {
+    "site/members/b.txt": undefined,
+    "site/members/a.txt": "2",
+    "site/posts/b.txt": "b",
+  },
+  "moves a draft to a new folder": { "site/members/b.txt": undefined, "site/news/b.txt": "b" },
+  "archives the previous issue": { "site/members/a.txt": "2", "site/members/b.txt": "3", "site/2026/may.txt": "b" },
+  "adds a section with the same names": {
+    ...{ "site/members/a.txt": "2", "site/members/b.txt": "3" },
+    ...{ "site/news/a.txt": "4", "site/news/b.txt": "5" },
+  },
+};
+
+for (const [what, texts] of Object.entries(publications)) {
+  testAsOwner(`a deploy that ${what} goes live`, async (owner) => {
+    await deploy(owner, { ...site, "site/members/b.txt": "b", "site/posts/first.txt": "first" });
+    await deploy(owner, texts);
+    const published = Object.keys(texts).at(-1)?.slice("site".length) ?? "";
+    assertEquals(await statusesOf(owner, "/members/a.txt", published), [401, 200]);
   });
 }
 
