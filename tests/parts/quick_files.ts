@@ -133,6 +133,7 @@ await loadPart({
   "tests/cli/files/deploys_test.ts": () => import("../cli/files/deploys_test.ts"),
   "tests/cli/files/disk_use_test.ts": () => import("../cli/files/disk_use_test.ts"),
   "tests/cli/files/get_test.ts": () => import("../cli/files/get_test.ts"),
+  "tests/cli/files/hidden_folders_test.ts": () => import("../cli/files/hidden_folders_test.ts"),
   "tests/cli/files/last_lines_test.ts": () => import("../cli/files/last_lines_test.ts"),
   "tests/cli/files/spellings_test.ts": () => import("../cli/files/spellings_test.ts"),
   "tests/cli/files/sync_test.ts": () => import("../cli/files/sync_test.ts"),

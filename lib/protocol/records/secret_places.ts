@@ -2,13 +2,20 @@
 import { exclusionReason } from "./excluded_names.ts";
 import { foldersOf, quoteText } from "./name.ts";
 
-/** The outermost part of a name below `folder` that a deploy leaves out as a secret, such as `.ssh/` or `a.kdbx`. */
+/** Samples for `.env`, which have no real values. */
+const samples = /^\.env\.(?:example|sample|template|dist)$/i;
+
+/**
+ * The outermost part of a name below `folder` that a deploy leaves out as a secret, such as `.ssh/` or `a.kdbx`. Each
+ * hidden folder counts, as programs keep their tokens and their trash there; but `.pnpm/` has the files of a build.
+ */
 export function findSecretPlace(name: string, folder: string): string | undefined {
   const parts = name.split("/");
   const start = foldersOf(folder).length;
   const index = parts.findIndex((part, index) => {
-    const reason = index < start ? undefined : exclusionReason(part);
-    return reason === "confidential" || reason === "versionControl";
+    const reason = index < start || samples.test(part) ? undefined : exclusionReason(part);
+    const isHiddenFolder = reason === "dotFile" && index < parts.length - 1 && part !== ".pnpm";
+    return reason === "confidential" || reason === "versionControl" || isHiddenFolder;
   });
   if (index === -1) return undefined;
   return index === parts.length - 1 ? name : `${parts.slice(0, index + 1).join("/")}/`;
