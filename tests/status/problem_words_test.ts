@@ -39,6 +39,7 @@ const conditions: readonly Partial<Condition>[] = [
   { port: { usual: 8043, used: 8044 } },
   { webhook: { state: "failing", failure: "status 404" } },
   { room: { freeBytes: 1, bytesInAll: 1000 } },
+  { room: { freeBytes: 900, bytesInAll: 1000 }, protectedBytes: 600, blocksUploads: true },
   { dropped: { since: 0, lastAt: 0, count: 1, names: ["a"] } },
   { since: { behind: 0 } },
   { isRepairing: true },

@@ -28,7 +28,10 @@ export function refuseSmallFiles(files: Pick<NewBody, "size" | "following">, dri
   return fits ? undefined : refusalForLack("disk", driver);
 }
 
-/** The reason and the ways out, if protected copies take space. `isCause` if they are known to have caused the refusal. */
+/**
+ * The reason for a refusal and the ways out, if protected copies take space. Notes the refusal for the status.
+ * `isCause` if the copies are known to have caused it.
+ */
 export function describeProtection(driver: StoreReader, { isCause = false } = {}): string | undefined {
   const { places, ms, lastsMs, hasQuota } = driver.read(({ protection: { places, ms, lastsMs, hasQuota } }) => ({
     places,
@@ -37,6 +40,7 @@ export function describeProtection(driver: StoreReader, { isCause = false } = {}
     hasQuota,
   }));
   if (places.length === 0 && !isCause) return undefined;
+  driver.read(({ protection }) => protection.refusedAt = Date.now());
   const enlarge = `give it more disk space (${hasQuota ? "--max-bytes, or a larger disk" : "a larger disk"})`;
   if (ms > 0) {
     return "This server has no room left, because --keep-at-least protects deleted and overwritten files. If they " +

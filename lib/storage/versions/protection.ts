@@ -20,6 +20,9 @@ import { hasVersions, isStaged, marginOf, quotaOfVersions, type StoreSpace } fro
 /** With `--keep-at-least`, a store is full after a refusal until that write fits, or this share of its space is free. */
 const freeShare = 1 / 20;
 
+/** How long a refusal is reported, in milliseconds: until after the next run of a nightly script. */
+const refusalMs = 25 * 3_600_000;
+
 /** The store of a {@linkcode Protection}. */
 export interface ProtectionOptions {
   readonly kept: KeptVersions;
@@ -49,6 +52,8 @@ export class Protection {
   readonly #options: ProtectionOptions;
   /** The space that ends the state "full", in bytes; 0 if no write was refused. */
   #wantedBytes = 0;
+  /** The date at which a client's upload was last refused while copies were protected. */
+  refusedAt = -Infinity;
 
   constructor(options: ProtectionOptions) {
     this.#options = options;
@@ -97,6 +102,11 @@ export class Protection {
     if (this.#wantedBytes === 0) return false;
     if (this.bytesLeft >= this.#wantedBytes) this.#wantedBytes = 0;
     return this.#wantedBytes > 0;
+  }
+
+  /** Whether an upload was refused lately, and they take more space than is left. */
+  get blocksUploads(): boolean {
+    return Date.now() - this.refusedAt < refusalMs && this.bytes > this.bytesLeft;
   }
 
   /** About how many protected bytes a write of these files may evict all the same. */

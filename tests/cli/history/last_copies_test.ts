@@ -50,6 +50,23 @@ for (const onDisk of [true, false]) {
     await succeeds(owner, "put ~/video");
   }, options);
 
+  testAsOwner(
+    `the status tells of a refusal because of last copies, until they are purged, ${where}`,
+    async (owner) => {
+      const verdict = async () => (await owner.run("status")).output;
+      fill(owner, { "note": 1, "huge": 120 });
+      for (const line of ["put ~/note", "delete note"]) await succeeds(owner, line);
+      await refusal(owner, "put ~/huge");
+      assertStringIncludes(await verdict(), "All is well");
+      await deleteAlbum(owner);
+      await refusal(owner, "put ~/video");
+      assertStringIncludes(await verdict(), "has refused an upload");
+      await succeeds(owner, "purge Album/ --deleted --yes");
+      assertStringIncludes(await verdict(), "All is well");
+    },
+    options,
+  );
+
   testAsOwner(`overwritten files are protected until --older purges them, ${where}`, async (owner) => {
     for (let round = 0; round < 2; round++) {
       fill(owner, { "Photos/1.jpg": 20, "Photos/2.jpg": 20, "video": 50 });

@@ -143,7 +143,7 @@ testAsOwner("a full server's advice is printed once, and the other files are cou
 testAsOwner("a large deletion says that --keep-at-least keeps its room", async (owner) => {
   owner.save({ film: "film".padEnd(largeDeletionBytes) });
   await owner.run("put ~/film");
-  assertStringIncludes((await owner.run("delete film")).output, "use disk space until");
+  assertStringIncludes((await owner.run("delete film")).output, "use disk space at least until");
 }, { server: { keepAtLeastMs } });
 
 testAsOwner("a full disk without protected files does not blame --keep-at-least", async (owner) => {
