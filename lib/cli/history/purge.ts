@@ -1,6 +1,6 @@
 /** `ring purge`: deletes a file, or the files of a folder, with all versions (`lib/sync/purge.ts`). */
 import type { ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
-import { isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { isFolderName, isInternalFile, isWithin, quoteText } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -86,6 +86,8 @@ export async function purge(
   context.beginCommand(`purge ${name}`);
   const isFolder = isFolderName(name);
   const names = isFolder ? await context.askPast((client) => listPurged(client, name)) : [name];
+  // A purge of all files also removes staged bodies, whose names mean nothing to the user.
+  const shown = names.filter((one) => !isFolder || !isInternalFile(one));
   const mirrors = await findMirrors(context, names);
   const noteMirrors = () => mirrorLines(mirrors, name).forEach((line) => context.warn(line));
   const earlier = await listEarlierNames(context, names);
@@ -97,13 +99,13 @@ export async function purge(
     ...(earlierNames.length > 0 && { earlierNames }),
   };
   if (dryRun) {
-    const outcome = await showPurged(context, { name, names });
+    const outcome = await showPurged(context, { name, names: shown });
     noteMirrors();
     return { ...outcome, json: { ...outcome.json, ...remaining } };
   }
   if (isFolder && !yes) {
     noteMirrors();
-    const files = `${countText(names.length, "file")}${namesText(names)}`;
+    const files = `${countText(shown.length, "file")}${namesText(shown)}`;
     confirmDeletion(`${files} with all older versions, permanently`, "deleted");
   }
   const results = isFolder
@@ -111,6 +113,7 @@ export async function purge(
     : [{ ...await context.ask((client) => client.purge(name)), name }];
   const files: { name: string; copies: number }[] = [];
   for await (const { name, copies = 1 } of results) {
+    if (isFolder && isInternalFile(name)) continue;
     context.print(`purged ${name}, ${countText(copies, "server")}`);
     files.push({ name, copies });
   }

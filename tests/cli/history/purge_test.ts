@@ -4,7 +4,7 @@ import { purge } from "../../../lib/cli/history/purge.ts";
 import { eventually } from "../../support/eventually.ts";
 import { needs } from "../../support/permission.ts";
 import { asideTexts } from "../../sync/mirror/folder_texts.ts";
-import { type Owner, testWithoutSite } from "../owner.ts";
+import { type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 
 /** Lets the folders `docs` and `music` be mirrors that are off. */
 async function addMirrors(owner: Owner): Promise<void> {
@@ -38,4 +38,13 @@ testWithoutSite("the command that a purge prints removes the copy of a mirror", 
   if (needs("run").ignore || Deno.build.os === "windows") return;
   await new Deno.Command("sh", { args: ["-c", /rm -r .*/.exec(context.output)?.[0] ?? ""] }).output();
   assertEquals(asideTexts(owner.path("docs")), ["key.txt: key"]);
+});
+
+testAsOwner("a purge of all files names no internal ones", async (owner) => {
+  owner.save({ "site/index.html": "a", "site/b.html": "b" });
+  for (const line of ["sync ~/site/ --preview", "sync ~/site/"]) await owner.run(line);
+  for (const flag of ["--dry-run", "--yes"]) {
+    const { output } = await owner.run(`purge / ${flag}`);
+    assertEquals([output.includes("www/b.html"), output.includes("_ring/")], [true, false], output);
+  }
 });
