@@ -3,6 +3,7 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { fileURLToPath } from "node:url";
 import { commands } from "../lib/cli/commands.ts";
 import { helpOn } from "../lib/cli/overview.ts";
+import { oppositeOf } from "../lib/cli/flags/parse_flags.ts";
 import { lastingRows } from "../lib/cli/server/server_flags.ts";
 import { RingClient } from "../lib/client/client.ts";
 import { Credentials } from "../lib/protocol/wire/credentials.ts";
@@ -28,7 +29,7 @@ Deno.test({
   async fn() {
     const topics = ["ring", ...commands.map(({ name }) => name)];
     const known = flagsIn((await Promise.all(topics.map(helpOn))).join("\n"))
-      .union(new Set(lastingRows.map(({ name }) => `--no-${name}`)));
+      .union(new Set(lastingRows.map(({ name }) => `--${oppositeOf(name)}`)));
     for (const page of pages) {
       const whole = await Deno.readTextFile(new URL(page, root));
       // The first column of the changelog names the flags that are gone.

@@ -215,6 +215,11 @@ function spellingOf(name: string, { stem }: { readonly stem?: Flag | undefined }
   return name === stem?.name ? name : `--${name}`;
 }
 
+/** The name that ends a lasting flag: `no-spa` for `spa`, and `dav` for `no-dav`. */
+export function oppositeOf(name: string): string {
+  return name.startsWith("no-") ? name.slice("no-".length) : `no-${name}`;
+}
+
 /** All flags of a command, in the order of the help. */
 export function flagsOf({ groups }: Pick<FlagTable, "groups">): readonly Flag[] {
   return groups.flatMap(({ flags }) => flags);
@@ -235,7 +240,7 @@ export function parseFlags(
   const { command, stem } = table;
   const flags = [...(stem === undefined ? [] : [stem]), ...flagsOf(table)];
   const endedBy = (word: string) =>
-    flags.find(({ name, isLasting }) => isLasting && word.replace(/^--?/, "-") === `-no-${name}`);
+    flags.find(({ name, isLasting }) => isLasting && word.replace(/^--?/, "-") === `-${oppositeOf(name)}`);
   const args = words.filter((word) => endedBy(word) === undefined);
   const ended = new Set(words.flatMap((word) => endedBy(word)?.name ?? []));
   const valued = flags.filter((flag) => flag.value !== undefined);
@@ -272,7 +277,9 @@ export function parseFlags(
   if (unknown[0] !== undefined) throw unknownFlag(unknown[0], suggested);
   if (rest[0] !== undefined) throw unexpectedArgument(rest[0], suggested);
   const twice = [...ended].find((name) => given.has(name));
-  if (twice !== undefined) throw new UsageError(`--${twice} and --no-${twice} cannot be given together`, command);
+  if (twice !== undefined) {
+    throw new UsageError(`--${twice} and --${oppositeOf(twice)} cannot be given together`, command);
+  }
   splitPorts(given, { command, flags });
   const { values, off } = readVariables(flags, { given, ended, variables, command });
   const set = new Map(values);

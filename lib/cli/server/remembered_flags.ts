@@ -10,7 +10,7 @@ import { type LastingFlag, ServerError } from "../../server/options.ts";
 import { describeFlags, readLastingFlags } from "../../server/start/lasting_flags.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { UsageError } from "../errors.ts";
-import { type Flag, flagsOf, type GivenFlags } from "../flags/parse_flags.ts";
+import { type Flag, flagsOf, type GivenFlags, oppositeOf } from "../flags/parse_flags.ts";
 import type { Variables } from "../flags/variables.ts";
 import { followAddress } from "./address_domains.ts";
 import { lastingRows, readServerFlags, type ServeCommand, serverFlags } from "./server_flags.ts";
@@ -83,8 +83,8 @@ function rowOf(name: string): Flag | undefined {
 /** The sentence that a server prints about the flags that it remembers. */
 export function describeRemembered(flags: readonly LastingFlag[]): string {
   const remedy = flags.length === 1 ? "To drop it, add" : "To drop one, add a flag such as";
-  return `This server remembers ${printable(describeFlags(flags))} from its last start. ${remedy} --no-${
-    flags[0]?.name
+  return `This server remembers ${printable(describeFlags(flags))} from its last start. ${remedy} --${
+    oppositeOf(flags[0]?.name ?? "")
   }`;
 }
 

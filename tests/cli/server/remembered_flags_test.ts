@@ -48,6 +48,15 @@ for (
   });
 }
 
+testInDirectory("a restart keeps the routes and the limits of a site, but nothing that opens it", (folder) => {
+  const kept = "--max-file 1MB --spa --no-clean-urls --cache-control max-age=60 --no-dav";
+  start(folder, `${kept} --listing --cors *`);
+  assertEquals(start(folder).has, kept);
+  const { remembered } = start(folder, "--no-max-file --no-spa --clean-urls --no-cache-control");
+  assertStringIncludes(describeRemembered(remembered), "--no-dav from its last start. To drop it, add --dav");
+  assertEquals(start(folder, "--dav").options.web, {});
+});
+
 testInDirectory("a variable ends a flag with false, and --no-… overrides a variable", (folder) => {
   start(folder, "--append-only --min-copies 2");
   const environment = new Map([["RING_APPEND_ONLY", "false"], ["RING_MIN_COPIES", "3"]]);
