@@ -47,4 +47,4 @@ testAsOwner("a purge of all files names no internal ones", async (owner) => {
     const { output } = await owner.run(`purge / ${flag}`);
     assertEquals([output.includes("www/b.html"), output.includes("_ring/")], [true, false], output);
   }
-});
+}, { onDisk: true });
