@@ -26,7 +26,7 @@ testOnMachine("an unpacked archive arrives, and a renamed folder is not sent aga
   const inodeOf = (name: string) => Deno.statSync(b.path(name)).ino;
   const inodes = [inodeOf("many/7.txt"), inodeOf("many/large.txt")];
   const before = await countCommands(first);
-  await using watched = await MirroredFolder.start(machine, "a", { server: first, flags: ["--verbose"] });
+  await using watched = await MirroredFolder.start(machine, "a", { server: first, flags: ["-vv"] });
   await watched.isEqual();
   await watched.run("mv many moved");
   await b.gets({ "many": undefined, "moved/1199.txt": "text 1199" });
