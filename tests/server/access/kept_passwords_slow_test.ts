@@ -60,8 +60,10 @@ const publications: Record<string, Record<string, string | undefined>> = {
   "moves a draft to a new folder": { "site/members/b.txt": undefined, "site/news/b.txt": "b" },
   "archives the previous issue": { "site/members/a.txt": "2", "site/members/b.txt": "3", "site/2026/may.txt": "b" },
   "adds a section with the same names": {
-    ...{ "site/members/a.txt": "2", "site/members/b.txt": "3" },
-    ...{ "site/news/a.txt": "4", "site/news/b.txt": "5" },
+    "site/members/a.txt": "2",
+    "site/members/b.txt": "3",
+    "site/news/a.txt": "4",
+    "site/news/b.txt": "5",
   },
 };
 
