@@ -283,6 +283,7 @@ testWithNet(
       webhook.refusesTests = false;
       await servers.restart("a");
       await eventually(() => webhook.tests.length === 1, { what: "the test message" });
+      await servers.untilStored('"a":"');
     } finally {
       console.error = original;
       configureLog({ verbose: false, format: "text", quiet: true });
