@@ -1,5 +1,5 @@
 /** Reads the output of `deno test`, and sums it up for all parts. */
-import { shellWord } from "../../lib/sync/words.ts";
+import { system } from "../../lib/runtime/system/system.ts";
 import type { Share } from "./test_files.ts";
 
 /** A part that has ended. */
@@ -78,14 +78,14 @@ function findFailures({ folder, files, status, output }: PartResult): readonly F
     const file = files.find((path) => place.endsWith(path.replace(/^(\.\.\/)+/, "")) || title.startsWith(`${path} `));
     // A step has the name of its test before its own, and Deno escapes some characters.
     const [test = ""] = title.split(/ \.\.\. |\\/);
-    const filter = title.startsWith(`${file} `) ? "" : ` --filter=${shellWord(test)}`;
+    const filter = title.startsWith(`${file} `) ? "" : ` --filter=${system.shellWord(test)}`;
     return {
       title,
       error: error.trimEnd().split("\n").slice(0, errorLinesMax),
-      words: shellWord(file ?? whole) + filter,
+      words: system.shellWord(file ?? whole) + filter,
     };
   });
   if (failures.length > 0) return failures;
   const title = `a process of the tests has ended with ${status.signal ?? `exit code ${status.code}`}`;
-  return [{ title, error: output.trimEnd().split("\n").slice(-errorLinesMax), words: shellWord(whole) }];
+  return [{ title, error: output.trimEnd().split("\n").slice(-errorLinesMax), words: system.shellWord(whole) }];
 }

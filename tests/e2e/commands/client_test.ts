@@ -21,6 +21,7 @@ testOnRing("a client without --port connects to port 4043", async ({ machine }) 
 
 testOnRing("a file that does not exist: exit code 3", async ({ machine, first, second }) => {
   const none = "no server has a file of this name\n";
+  await putText(first, "other");
   for (const server of [first, second]) {
     const got = await server.runClient(["--get", "nothing"]);
     assertEquals([got.code, got.stdout], [3, ""]);

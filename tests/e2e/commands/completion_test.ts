@@ -1,6 +1,6 @@
 /** The scripts of `ring completion` work in real shells. */
 import { assertEquals } from "@std/assert";
-import { shellWord } from "../../../lib/sync/words.ts";
+import { system } from "../../../lib/runtime/system/system.ts";
 import { ringCommand, withCodeCache } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 
@@ -9,7 +9,7 @@ testOnMachine("bash completes a command, and quotes the name of a file", async (
   await server.runClient(["--put", "-", "--as", "a b$(x).txt"], { stdin: "a" });
   // The bundle of the server has all commands.
   const script = `
-    ring() { ${withCodeCache(ringCommand("server")).map(shellWord).join(" ")} "$@"; }
+    ring() { ${withCodeCache(ringCommand("server")).map(system.shellWord).join(" ")} "$@"; }
     source <(ring completion bash)
     tab() { COMP_WORDS=(ring "$@") COMP_CWORD=$#; _ring; printf '%s\\n' "\${COMPREPLY[@]}"; }
     tab server --prev-p

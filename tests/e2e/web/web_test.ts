@@ -116,7 +116,7 @@ testOnMachine("each server reports the web addresses of all servers, and its own
   assertMatch(metrics, /^ring_circles_total\{about="WRITE"\} 1$/m);
   assertMatch(metrics, /^ring_files 1$/m);
   assertMatch(metrics, /^ring_check_duration_seconds_count [1-9]/m);
-  const entry = await eventually(() => second.stderr.split("\n").find((line) => /PUT/.test(line)), {
+  const entry = await eventually(() => second.stderr.split("\n").find((line) => /\d PUT/.test(line)), {
     what: "the request in the log",
   });
   const { category, message } = JSON.parse(entry);
