@@ -278,3 +278,48 @@ Deno.test("a server that is alive before the other one still fetches the version
     await versions.close();
   }
 });
+
+Deno.test({
+  name: "a server keeps no gap if the other one stalls before it has answered, and then returns",
+  ...needs("net", "read", "write"),
+  fn: async () => {
+    await using ring = await Ring.start();
+    const { address } = ring.server();
+    const { keptFrom } = await versionsAt(ring, 0);
+    const store = new MemoryStore(randomId());
+    const other = { isListed: true, isStalled: true, dials: 0, looks: 0 };
+    const versions = new MissedVersions({
+      store,
+      driver: {
+        writes: { finishSteps: () => Promise.resolve() },
+        get freshness() {
+          other.looks += 1;
+          return { isCurrent: true };
+        },
+        members: membersWith(() => other.isListed ? [{ ...memberOf("B"), address }] : []),
+        read: (read) => read(store),
+      },
+      dialler: {
+        dial(address, options) {
+          other.dials += 1;
+          return other.isStalled ? Promise.reject(new Error("B has stalled")) : new Dialler().dial(address, options);
+        },
+      },
+      fetcher: { fetch: () => Promise.resolve({ ok: false }) },
+    });
+    versions.start();
+    try {
+      await eventually(() => other.dials > 0, { what: "the first attempt" });
+      Object.assign(other, { isListed: false, looks: 0 });
+      await eventually(() => other.looks > 0, { what: "a check without B" });
+      assert(versions.hasAllVersions, "A waits for a server that may never return");
+      assert(versions.list("0").keptFrom > keptFrom, "A hides its gap from a new server");
+      Object.assign(other, { isListed: true, isStalled: false });
+      assertEquals(versions.list("0").partial, true);
+      await eventually(() => versions.hasAllVersions, { what: "all versions" });
+      assertEquals(store.versionsFrom, keptFrom);
+    } finally {
+      await versions.close();
+    }
+  },
+});
