@@ -182,7 +182,17 @@ async function* partsOfMovie(
 async function* partsOfTrack(tree: Tree, track: { readonly box: Box; readonly depth: number }): AsyncGenerator<Part> {
   const parts = await Array.fromAsync(partsOfMovie(tree, track));
   const samples = parts.filter(({ isSamples }) => isSamples);
-  yield* samples.length === 0 ? parts : [...freed(track.box), ...samples];
+  const isKept = samples.length === 0 || (tree.track === "sbtl" && await areWords(tree, samples));
+  yield* isKept ? parts.filter(({ isSamples }) => !isSamples) : [...freed(track.box), ...samples];
+}
+
+/** Whether subtitles have no position. Drones and cameras in cars write theirs as a fraction, or with degrees. */
+async function areWords({ file }: Tree, samples: readonly Part[]): Promise<boolean> {
+  if (samples.reduce((sum, { start, end }) => sum + end - start, 0) > boxBytesMax) return false;
+  for (const { start, end } of samples) {
+    if (/\d\.\d{3}|\d,\d{4}|°|GPS/.test(new TextDecoder().decode(await file.read(start, end - start)))) return false;
+  }
+  return true;
 }
 
 /**

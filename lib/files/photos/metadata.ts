@@ -4,7 +4,7 @@
  * for HEIC, AVIF and videos.
  */
 import { crc32 } from "node:zlib";
-import { exifName, viewOf } from "../../protocol/exif.ts";
+import { exifName, viewOf, withoutGps } from "../../protocol/exif.ts";
 import type { BodyRange } from "../../storage/store.ts";
 import { lettersOf, type Window, windowBytes } from "./format.ts";
 
@@ -101,7 +101,7 @@ const unknownChunk = new TextEncoder().encode("noNe");
 
 /** The metadata of a PNG file. That is a row of chunks: the length, a type, the content, and a CRC. */
 export async function* partsOfPng(file: Window): AsyncGenerator<Part> {
-  let at = Math.min(8, file.size);
+  let [at, hasExif] = [Math.min(8, file.size), false];
   for (let step = 0, type = ""; step < stepsMax && type !== "IEND"; step++) {
     const head = await file.read(at, 8);
     if (head.length < 8) break;
@@ -109,10 +109,14 @@ export async function* partsOfPng(file: Window): AsyncGenerator<Part> {
     const [start, end] = [at + 8, at + 8 + viewOf(head).getUint32(0)];
     if (!neededInPng.has(type)) {
       if (end + 4 > file.size || end - start > exifBytesMax * 16) break;
-      const crc = new Uint8Array(4);
-      viewOf(crc).setUint32(0, crc32(new Uint8Array(end - start), crc32(unknownChunk)));
-      yield { start: at + 4, end: start, filler: unknownChunk };
-      yield { start, end };
+      // Exif has the orientation. A file has it only once.
+      const isExif: boolean = type === "eXIf" && !hasExif && end - start <= exifBytesMax;
+      hasExif ||= isExif;
+      const content = isExif ? withoutGps(await file.read(start, end - start)) : undefined;
+      const [newType, crc] = [isExif ? head.slice(4) : unknownChunk, new Uint8Array(4)];
+      viewOf(crc).setUint32(0, crc32(content ?? new Uint8Array(end - start), crc32(newType)));
+      yield { start: at + 4, end: start, filler: newType };
+      yield { start, end, ...(content && { filler: content }) };
       yield { start: end, end: end + 4, filler: crc };
     }
     at = Math.min(end + 4, file.size);

@@ -1,6 +1,7 @@
 /** Photos and videos without the place where they were taken, and their dates. */
 import { assert, assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
+import { crc32 } from "node:zlib";
 import { readFacts } from "../../../lib/files/photos/dates.ts";
 import { isAnimated } from "../../../lib/files/photos/format.ts";
 import { removeGps } from "../../../lib/files/photos/gps.ts";
@@ -8,7 +9,7 @@ import { withoutGps } from "../../../lib/protocol/exif.ts";
 import { BytesReader, readRange } from "../../../lib/storage/body.ts";
 import { segment } from "../../page/exif.ts";
 import fc from "../../support/property.ts";
-import { box, film, filmWithTrack, heic, join, jpeg, png, taken, track, webp } from "./samples.ts";
+import { box, film, filmWithSubtitle, filmWithTrack, heic, join, jpeg, png, taken, track, webp } from "./samples.ts";
 
 const samples = {
   "JPEG": jpeg(),
@@ -48,6 +49,23 @@ Deno.test("a photo keeps its size and its pixels, whatever its name is, and lose
     }
   }
   assertEquals((await send(png([2, 2], () => [0, 0, 0, 0])))?.includes("SECRET"), false);
+});
+
+Deno.test("a PNG keeps its orientation, in a chunk with the right checksum", async () => {
+  const sample = png([2, 2], () => [0, 0, 0, 0]);
+  const [sent = join(""), at] = [await send(sample), sample.indexOf("eXIf")];
+  const end = at + 4 + sample.readUInt32BE(at - 4);
+  assertEquals(sent.subarray(at, end), join("eXIf", withoutGps(sample.subarray(at + 4, end))));
+  assertEquals(sent.readUInt32BE(end), crc32(sent.subarray(at, end)));
+});
+
+Deno.test("a video keeps its subtitles, unless they have a position", async () => {
+  const words = ["Happy birthday!", "It costs 1,200 dollars, or 2.50 a day"];
+  const positions = ["F/2.8, (8.6146, 50.2041, 19)", "$GPRMC,123519,A,4807.038,N", "48\xc2\xb007'N", "48,1173 N"];
+  for (const text of [...words, ...positions]) {
+    const sent = await send(filmWithSubtitle(text)) ?? join("");
+    assertEquals([text, sent.includes(join(text)), sent.includes("SECRET")], [text, words.includes(text), false]);
+  }
 });
 
 Deno.test("a panorama without its end marker loses the trailer of a Samsung phone", async () => {

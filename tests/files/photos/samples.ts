@@ -146,3 +146,14 @@ export function heic(): Buffer {
     );
   return join(head(head(0).length + 8), box("mdat", ...items.map(({ bytes }) => bytes)));
 }
+
+/** A video with one subtitle. */
+export function filmWithSubtitle(text: string): Buffer {
+  const [head, sample] = [box("ftyp", "isom"), join(big(text.length, 2), text)];
+  const tables = [
+    box("stsc", ...[0, 1, 1, 1, 1].map((value) => big(value))),
+    box("stsz", ...[0, sample.length, 1].map((value) => big(value))),
+    box("stco", ...[0, 1, head.length + 8].map((value) => big(value))),
+  ];
+  return join(head, box("mdat", sample), film(track("sbtl", box("tx3g"), ...tables)).subarray(head.length));
+}
