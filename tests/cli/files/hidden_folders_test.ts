@@ -12,7 +12,10 @@ for (const line of ["move Notes/ www/Notes/", "public Notes/ --yes"]) {
     owner.save({ "Notes/index.html": "a", "Notes/.trash/diary.md": "diary" });
     await owner.run("put ~/Notes");
     assertStringIncludes(await tryLine(owner, line), 'may be secrets: "Notes/.trash/"');
-    assertEquals(await statusesOf(owner, "/Notes/.trash/diary.md", "/Notes/index.html"), [404, 404]);
+    assertEquals(await statusesOf(owner, "/Notes/.trash/diary.md", "/Notes/index.html"), [
+      404,
+      line.startsWith("move") ? 200 : 404,
+    ]);
   });
 
   testAsOwner(`${line} publishes the harmless hidden files of a site`, async (owner) => {
