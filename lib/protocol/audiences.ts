@@ -3,6 +3,7 @@
  * leaves out (`records/excluded_names.ts`). The server finds it (`lib/files/access/place_audiences.ts`).
  */
 import { foldersAbove } from "./records/name.ts";
+import { isHiddenFromGuests } from "./records/secret_places.ts";
 
 /**
  * - `visitors`: everybody, or people with a password of a `_headers`.
@@ -24,7 +25,8 @@ export function audienceRule(places: readonly PlaceAudience[]): (name: string) =
   const audiences = new Map(places.map(({ place, audience }) => [place, audience]));
   return (name) => {
     const normal = name.normalize();
-    const place = ["", ...foldersAbove(normal), normal].findLast((place) => audiences.has(place));
-    return audiences.get(place ?? "") ?? "visitors";
+    const place = ["", ...foldersAbove(normal), normal].findLast((place) => audiences.has(place)) ?? "";
+    const audience = audiences.get(place) ?? "visitors";
+    return audience === "guests" && isHiddenFromGuests(normal.slice(place.length)) ? "nobody" : audience;
   };
 }

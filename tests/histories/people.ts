@@ -70,11 +70,11 @@ export function personWithKey(
   return { name, visitor: "stranger", fields, login: { user, password }, grant };
 }
 
-/** Whether the grant of a person allows to read a file. A link that cannot change files shows no hidden ones. */
+/** Whether the grant of a person allows to read a file. A link shows no hidden ones. */
 export function isReaderOf({ grant, link }: Person, name: string): boolean {
   if (grant === undefined || grant.kind === "add" || !isWithin(name, grant.place)) return false;
   const isHidden = name.slice(grant.place.length).split("/").some((part) => part.startsWith(".") || part === "@eaDir");
-  return !isHidden || link === undefined || grant.kind === "write";
+  return !isHidden || link === undefined;
 }
 
 /** Whether a person has a link that leaves out where photos were taken. */
@@ -83,9 +83,9 @@ export function getsNoPlaces({ grant, link }: Person): boolean {
 }
 
 /** Whether the grant of a person allows to change a file, and to read its older versions. A link changes no rules. */
-export function isWriterOf({ grant, link }: Person, name: string): boolean {
-  if (link !== undefined && ruleLeaves.includes(leafOf(name))) return false;
-  return grant?.kind === "write" && isWithin(name, grant.place);
+export function isWriterOf(person: Person, name: string): boolean {
+  if (person.link !== undefined && ruleLeaves.includes(leafOf(name))) return false;
+  return person.grant?.kind === "write" && isReaderOf(person, name);
 }
 
 /** Whether a version was deleted or replaced before the key or the link of a person was made. */

@@ -3,43 +3,86 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { testWithNet } from "../support/permission.ts";
 import { Home } from "./link_home.ts";
 
-const hidden = ["Trip/.trashed-1-bin.jpg", "Trip/.thumbnails/bin.jpg", "Trip/day/.bin.jpg", "Trip/day/@eaDir/bin.jpg"];
+const hidden = [
+  "Trip/.trashed-1-bin.jpg",
+  "Trip/.thumbnails/bin.jpg",
+  "Trip/day/.bin.jpg",
+  "Trip/day/@eaDir/bin.jpg",
+  "Trip/bin.kdbx",
+  "Trip/bin.pem",
+];
+const privateKey = `-----BEGIN PRIVATE KEY-----\n${"A".repeat(64)}\n-----END PRIVATE KEY-----\n`;
 const shown = ["Trip/1.jpg", "Trip/day/a.b.jpg", "Trip/me@eaDir.jpg"];
 
-for (const [kind, closed] of [["read", "/"], ["album", "Trip/"]]) {
-  testWithNet(`a link of the kind ${kind} shows no hidden file at any door, if ${closed} is private`, async () => {
-    await using home = await Home.start([...hidden, ...shown]);
-    await home.do(`POST _ring/access?folder=${closed}&acl=private`);
-    await home.do("MKCOL Trip/.bin/");
-    const guest = { ...await home.share(`folder=Trip/&kind=${kind}`), depth: "1" };
-    const reads = ["GET ", "HEAD ", "PROPFIND ", "GET _ring/picture?size=tile&name=", "POST _ring/photo-link?file="];
-    for (const name of [...hidden, ...shown]) {
-      for (const read of reads) {
-        const { status } = await home.send(read + name, guest);
-        assertEquals([read, name, status < 300], [read, name, shown.includes(name)]);
+for (const [kind, closed] of [["read", "/"], ["album", "Trip/"], ["write", "Trip/"]]) {
+  testWithNet(
+    `a link of the kind ${kind} shows no hidden file and no secret at any door, if ${closed} is private`,
+    async () => {
+      await using home = await Home.start([...hidden, ...shown]);
+      await home.do(`POST _ring/access?folder=${closed}&acl=private`);
+      await home.do("PUT Trip/bin.pem", { body: privateKey });
+      await home.do("MKCOL Trip/.bin/");
+      const guest = { ...await home.share(`folder=Trip/&kind=${kind}`), depth: "1" };
+      const reads = ["GET ", "HEAD ", "PROPFIND ", "GET _ring/picture?size=tile&name=", "POST _ring/photo-link?file="];
+      for (const name of [...hidden, ...shown]) {
+        for (const read of reads) {
+          const { status } = await home.send(read + name, guest);
+          assertEquals([read, name, status < 300], [read, name, shown.includes(name)]);
+        }
+        const { status, text } = await home.send(`GET _ring/zip?name=${name}`, guest);
+        assertEquals([name, status === 200 && text.includes(name)], [name, shown.includes(name)]);
       }
-      const { status, text } = await home.send(`GET _ring/zip?name=${name}`, guest);
-      assertEquals([name, status === 200 && text.includes(name)], [name, shown.includes(name)]);
-    }
-    for (const folder of ["Trip/", "Trip/day/"]) {
-      const lists = ["files.json?prefix=", "files.json?search=jpg&prefix=", "folder.json?name=", "zip?name="];
-      for (const list of ["PROPFIND ", ...lists.map((path) => `GET _ring/${path}`)]) {
-        const { text } = await home.send(list + folder, guest);
-        assertStringIncludes(text, ".jpg", list + folder);
-        assertEquals([list, text.match(/bin|thumbnails|\/(@|%40)eaDir/)], [list, null]);
+      for (const folder of ["Trip/", "Trip/day/"]) {
+        const lists = ["files.json?prefix=", "files.json?search=jpg&prefix=", "folder.json?name=", "zip?name="];
+        for (const list of ["PROPFIND ", ...lists.map((path) => `GET _ring/${path}`)]) {
+          const { text } = await home.send(list + folder, guest);
+          assertStringIncludes(text, ".jpg", list + folder);
+          assertEquals([list, text.match(/bin|thumbnails|\/(@|%40)eaDir/)], [list, null]);
+        }
       }
-    }
-    for (const path of ["Trip?list-type=2", "_ring/taken.json?folder=Trip/", "_ring/taken.json?cover&folder=Trip/."]) {
-      assertEquals([path, (await home.send(`GET ${path}`, guest)).text.includes("bin")], [path, false]);
-    }
-  });
+      for (
+        const path of ["Trip?list-type=2", "_ring/taken.json?folder=Trip/", "_ring/taken.json?cover&folder=Trip/."]
+      ) {
+        assertEquals([path, (await home.send(`GET ${path}`, guest)).text.includes("bin")], [path, false]);
+      }
+    },
+  );
 }
 
-testWithNet("a link opens a hidden file or folder that it names, and all of them if it can change files", async () => {
+testWithNet("a link opens a hidden file or folder that it names", async () => {
   await using home = await Home.start(hidden);
   await home.do("POST _ring/access?folder=/&acl=private");
-  const links = [`file=${hidden[0]}&kind=read`, "folder=Trip/.thumbnails/&kind=read", "folder=Trip/&kind=write"];
-  for (const [index, query] of links.entries()) {
-    assertEquals((await home.send(`GET ${hidden[index]}`, await home.share(query))).text, hidden[index]);
+  const links = {
+    [`file=${hidden[0]}`]: hidden[0],
+    "folder=Trip/.thumbnails/": hidden[1],
+    "file=Trip/bin.kdbx": "Trip/bin.kdbx",
+  };
+  for (const [query, name] of Object.entries(links)) {
+    assertEquals((await home.send(`GET ${name}`, await home.share(`${query}&kind=read`))).text, name);
   }
 });
+
+testWithNet(
+  "a guest who may write gets no secret by a move, a copy or a version, and keeps a key of their own",
+  async () => {
+    await using home = await Home.start(["Trip/day/.env", "Trip/day/a.txt"]);
+    await home.do("POST _ring/access?folder=/&acl=private");
+    const guest = {
+      ...await home.share("folder=Trip/&kind=write"),
+      "sec-fetch-site": "same-origin",
+      origin: new URL(home.ring.server().web ?? "").origin,
+    };
+    for (let count = 0; count < 2; count++) await home.do("PUT Trip/id", { body: privateKey + count });
+    for (const name of ["Trip/day/.env", "Trip/id"]) {
+      const requests = [`COPY ${name} Trip/b`, `MOVE ${name} Trip/b`, `PUT ${name}`, `DELETE ${name}`];
+      for (const request of [...requests, `GET _ring/versions.json?name=${name}`]) {
+        assertEquals([request, (await home.send(request, guest)).status], [request, 403]);
+      }
+    }
+    assertEquals((await home.send("PUT Trip/own.pem", { ...guest, body: privateKey })).status, 201);
+    assertEquals((await home.send("GET Trip/own.pem", guest)).text, privateKey);
+    assertEquals((await home.send("MOVE Trip/day/ Trip/night/", guest)).status, 201);
+    assertEquals((await home.send("DELETE Trip/night/", guest)).status, 204);
+    assertEquals((await home.do("GET Trip/day/.env")).text, "Trip/day/.env");
+  },
+);

@@ -1,5 +1,6 @@
 /** Secret places: the files and folders whose names keep a folder around them from being published. */
 import { exclusionReason } from "./excluded_names.ts";
+import { isHiddenPath } from "./guest_files.ts";
 import { foldersOf, quoteText } from "./name.ts";
 
 /** Samples for `.env`, which have no real values. */
@@ -19,6 +20,11 @@ export function findSecretPlace(name: string, folder: string): string | undefine
   });
   if (index === -1) return undefined;
   return index === parts.length - 1 ? name : `${parts.slice(0, index + 1).join("/")}/`;
+}
+
+/** Whether the guests of a link never get a file with this path below its folder. */
+export function isHiddenFromGuests(path: string): boolean {
+  return isHiddenPath(path) || findSecretPlace(path, "") !== undefined;
 }
 
 /** How many secrets a refusal names. */

@@ -9,7 +9,7 @@ import type { KeyRights } from "../../files/key_rights.ts";
 import { earlierVersions } from "../../files/versions/earlier_names.ts";
 import type { Share } from "../../protocol/http_replies.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { isHiddenPath } from "../../protocol/records/guest_files.ts";
+import { isHiddenFromGuests } from "../../protocol/records/secret_places.ts";
 import { foldersAbove, isInternalFile, isWithin } from "../../protocol/records/name.ts";
 import { type Gain, gainedNamesMax, gainsMax } from "../../protocol/wire/judge_messages.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -130,9 +130,8 @@ function isBefore({ isLink, made, given = made }: Reader, { endedAt = Infinity }
 
 function isNewFor(reader: Reader, arrival: Arrival): boolean {
   const [{ isLink, write, now, after, former }, { name, sources, earlier }] = [reader, arrival];
-  const hides = isLink === true && write.length === 0;
   const shows = (places: readonly string[], file: string) =>
-    places.some((place) => isWithin(file, place) && !(hides && isHiddenPath(file.slice(place.length))));
+    places.some((place) => isWithin(file, place) && !(isLink && isHiddenFromGuests(file.slice(place.length))));
   if (!shows(after, name) || sources.some((source) => shows(now, source))) return false;
   if (earlier !== undefined) return !shows([...now, ...former], earlier) || isBefore(reader, arrival);
   if (arrival.isRevert && shows(now, name)) return isBefore(reader, arrival);

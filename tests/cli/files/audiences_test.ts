@@ -1,5 +1,5 @@
 /** The destination of an upload decides which files it leaves out. */
-import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 
@@ -9,6 +9,8 @@ const passwords = "/*\n  Basic-Auth: ada:long-enough-password\n";
 /** The files that every folder gets, those that only a closed one gets, and those that none gets. */
 const plain = ["letter.txt"];
 const hidden = [".env", ".obsidian/app.json", "drafts~/a.txt", "id_rsa", "node_modules/a/a.js", "pass.kdbx"];
+/** The part of `hidden` that links omit by its names. */
+const omitted = [".env", ".obsidian/app.json", "pass.kdbx"];
 const repository = [".git/HEAD"];
 const litter = [".DS_Store", "letter.txt~"];
 
@@ -49,22 +51,26 @@ testAsOwner("one put judges each file by its own path", async (owner) => {
   await share(owner, "Album/");
   assertEquals((await owner.run("put ~/disk/")).exitCode, 1);
   await assertStored(owner, "www/", plain);
-  await assertStored(owner, "Album/", plain);
+  await assertStored(owner, "Album/", plain, omitted, repository);
   await assertStored(owner, "Archive/", plain, hidden, repository);
 });
 
-testAsOwner("put fails in a shared folder if it leaves out a file of the user's, but not for litter", async (owner) => {
-  owner.save({ "Album/a.jpg": "a", "Album/.DS_Store": "" });
-  await owner.run("put ~/Album");
-  await share(owner, "Album/");
-  assertEquals((await owner.run("put ~/Album")).exitCode, 0);
-  owner.save({ "Album/pass.kdbx": "p" });
-  const { exitCode, output } = await owner.run("put ~/Album");
-  assertEquals(exitCode, 1);
-  assertStringIncludes(output, 'as the guests of a share link would read them: "Album/pass.kdbx"');
-  assertEquals((await owner.run("put ~/Album/pass.kdbx --to Album/")).exitCode, 1);
-  await assertStored(owner, "Album/", ["a.jpg"]);
-});
+testAsOwner(
+  "put fails in a shared folder if it leaves out a file of the user's, but stores those that links omit",
+  async (owner) => {
+    owner.save({ "Album/a.jpg": "a", "Album/.DS_Store": "" });
+    await owner.run("put ~/Album");
+    await share(owner, "Album/");
+    owner.save({ "Album/.picasa.ini": "i" });
+    assertEquals((await owner.run("put ~/Album")).exitCode, 0);
+    owner.save({ "Album/drafts~/a.txt": "p", "Album/id_rsa": privateKey });
+    const { exitCode, output } = await owner.run("put ~/Album");
+    assertEquals(exitCode, 1);
+    assertStringIncludes(output, 'as the guests of a share link would read them: "Album/drafts~/"');
+    assertEquals((await owner.run("put ~/Album/id_rsa --to Album/")).exitCode, 1);
+    await assertStored(owner, "Album/", [".picasa.ini", "a.jpg"]);
+  },
+);
 
 testAsOwner("a key is no guest, and learns whether its folder has guests", async (owner) => {
   saveProject(owner, "p/");
@@ -75,7 +81,7 @@ testAsOwner("a key is no guest, and learns whether its folder has guests", async
   assertEquals((await owner.run("put ~/p/ --to Ben/own/")).exitCode, 0);
   assertEquals((await owner.run("put ~/p/ --to Ben/shared/")).exitCode, 1);
   await assertStored(owner, "Ben/own/", plain, hidden, repository);
-  await assertStored(owner, "Ben/shared/", plain);
+  await assertStored(owner, "Ben/shared/", plain, omitted, repository);
 });
 
 testAsOwner(
@@ -131,7 +137,7 @@ testAsOwner("a mirror of the whole ring judges each path, also after a rename an
   Deno.renameSync(owner.path("all/Moved"), owner.path("all/www/moved"));
   await eventually(async () => (await namesIn(owner, "www/moved/")).includes("letter.txt"));
   await share(owner, "Docs/");
-  owner.save({ "all/Docs/new.kdbx": "n", "all/Docs/new.txt": "n" });
+  owner.save({ "all/Docs/new.pem": privateKey, "all/Docs/new.txt": "n" });
   await mirror.says(/put Docs\/new.txt/);
   await assertStored(owner, "Docs/", plain, hidden, ["new.txt"]);
   await assertStored(owner, "www/moved/", plain, ["drafts~/a.txt", "package.json"]);
@@ -141,8 +147,7 @@ testAsOwner("a private folder with secrets or .git cannot be moved or copied int
   for (const name of [".env", "id_rsa", ".git/HEAD"]) {
     owner.save({ "p/a.html": "a", [`p/${name}`]: name === "id_rsa" ? privateKey : name });
     await owner.run("put ~/p");
-    const { message } = await assertRejects(() => owner.run("move p/ www/p/"), Error);
-    assertMatch(message, /may be secrets: "p\/(\.env|id_rsa|\.git\/)"/);
+    if (name === "id_rsa") await assertRejects(() => owner.run("move p/ www/p/"), Error, 'may be secrets: "p/id_rsa"');
     for (const method of ["COPY", "MOVE"]) {
       assertEquals(await owner.send({ method, target: "/p/", headers: { Destination: "/www/p/" } }), 409);
     }
@@ -150,6 +155,18 @@ testAsOwner("a private folder with secrets or .git cannot be moved or copied int
     await owner.run("delete p/ --yes");
     owner.save({ p: undefined });
   }
+});
+
+testAsOwner("ring move leaves the secrets that it knows by their names in the private folder", async (owner) => {
+  const secrets = [".env", ".git/HEAD", ".vscode/settings.json"];
+  owner.save(Object.fromEntries(["a.html", ...secrets].map((name) => [`p/${name}`, name])));
+  await owner.run("put ~/p");
+  const { exitCode, output } = await owner.run("move p/ www/p/");
+  assertEquals(exitCode, 0);
+  assertStringIncludes(output, 'may be secrets: "p/.env", "p/.git/", "p/.vscode/"');
+  await assertStored(owner, "www/", ["p/a.html"]);
+  await assertStored(owner, "p/", secrets);
+  await assertRejects(() => owner.run("move p/ www/q/"), Error, "may be secrets");
 });
 
 testAsOwner("moves that publish no secret pass", async (owner) => {
