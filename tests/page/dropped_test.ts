@@ -23,11 +23,15 @@ async function leftOutOf(
   return leftOut?.places.map((place) => place.slice("to/project/".length));
 }
 
-for (const audience of ["visitors", "guests", "unknown"] as const) {
+for (const audience of ["visitors", "unknown"] as const) {
   Deno.test(`secrets and version control are left out, and named, for the audience ${audience}`, async () => {
     assertEquals(await leftOutOf([{ place: "to/", audience }]), [".env", ".git/", "a/.DS_Store", "old~/"]);
   });
 }
+
+Deno.test("a shared folder gets the files that its links omit", async () => {
+  assertEquals(await leftOutOf([{ place: "to/", audience: "guests" }]), ["a/.DS_Store", "old~/"]);
+});
 
 Deno.test("packages are left out at the top and beside a package.json, but the files of a build are not", async () => {
   const names = ["node_modules/a.js", "app/package.json", "app/node_modules/a.js", "assets/node_modules/a.ttf"];
