@@ -43,32 +43,33 @@ import { readDeployLabel, readPreviewName } from "./records/deploy_names.ts";
 import { encodeMore, factsBytesMax, withFacts } from "./records/facts.ts";
 import { isLongerThan } from "./records/name.ts";
 import { factsWithoutOrigin, originOf } from "./records/origin.ts";
-import type { PlannedStep, Replaceable } from "./requests.ts";
+import type { PlannedStep } from "./requests.ts";
 import { ProtocolError } from "./wire/protocol_error.ts";
 import { SharedTexts } from "./wire/shared_texts.ts";
 
 /** Facts about a preview: a change that is not made yet. */
-export interface PreviewFacts {
+export type PreviewFacts = ReturnType<typeof readPreview>;
+const readPreview = objectOf({}, {
   /** The folder of the ring that the preview is for: empty for all files, else with a slash at its end. */
-  readonly folder?: string;
+  folder: textUpTo(nameBytesMax),
   /** How many files there were in the local folder. */
-  readonly files?: number;
+  files: readCount,
   /** As in a {@linkcode Deploy}: the preview can be published until the folder is deployed again. */
-  readonly since?: Replaceable;
+  since: emptyOr(readStamp),
   /** As in a {@linkcode Deploy}, for its publication. */
-  readonly label?: string;
-  readonly keeps?: true;
+  label: readDeployLabel,
+  keeps: readTrue,
   /** Its name: one URL leads to the newest preview of a folder with this name. */
-  readonly name?: string;
+  name: readPreviewName,
   /** Whether its server keeps it unchanged when the site changes. 1.4.0 ends it then. */
-  readonly isFixed?: true;
+  isFixed: readTrue,
   /** The IP address of the client that made the preview. Like `key` and `until`, the server adds it. */
-  readonly by?: string;
+  by: textUpTo(addressLengthMax),
   /** Random digits. Like `until`, the server adds them. */
-  readonly key?: string;
+  key: readId,
   /** When the preview expires, in milliseconds since 1970. After that it can be neither seen nor published. */
-  readonly until?: number;
-}
+  until: readDate,
+});
 
 /** The most files in one change. */
 export const listedFilesMax = 100_000;
@@ -124,24 +125,7 @@ function readFacts(value: unknown, at: string): string {
 }
 
 const previewStart = '{"preview":';
-
-const readPreviewLine = objectOf({
-  preview: objectOf(
-    {},
-    {
-      folder: textUpTo(nameBytesMax),
-      files: readCount,
-      since: emptyOr(readStamp),
-      label: readDeployLabel,
-      keeps: readTrue,
-      name: readPreviewName,
-      isFixed: readTrue,
-      by: textUpTo(addressLengthMax),
-      key: readId,
-      until: readDate,
-    },
-  ),
-});
+const readPreviewLine = objectOf({ preview: readPreview });
 
 /** Encodes a list. The list of a preview begins with the facts about the preview. */
 export function encodeList(files: Iterable<ListedFile>, preview?: PreviewFacts): Uint8Array<ArrayBuffer> {

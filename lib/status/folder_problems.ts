@@ -1,7 +1,7 @@
 /** The part of the health (`health.ts`) that is about mirrors and backups. */
 import { lostNamesMax } from "../protocol/health.ts";
-import { isExpected, type ListedBackup, troubleOf } from "../protocol/internal_files/backup_states.ts";
-import type { ListedMirror, MirrorList } from "../protocol/internal_files/mirror_list.ts";
+import { isExpected, troubleOf } from "../protocol/internal_files/backup_states.ts";
+import type { ListedBackup, ListedMirror, MirrorList } from "../protocol/internal_files/mirror_list.ts";
 import type { AllClear } from "../protocol/requests.ts";
 import { type Found, hashOf, type Identity, isAccepted, keyOf, keysOf } from "./found_problem.ts";
 import { nameMirror } from "./mirrors.ts";

@@ -1,6 +1,6 @@
 /** Describes mirrors, their events, and backups in words: for the page, `ring status`, and `--notify`. */
-import { type ListedBackup, troubleOf } from "../protocol/internal_files/backup_states.ts";
-import type { ListedEvent, ListedMirror } from "../protocol/internal_files/mirror_list.ts";
+import { troubleOf } from "../protocol/internal_files/backup_states.ts";
+import type { ListedBackup, ListedEvent, ListedMirror } from "../protocol/internal_files/mirror_list.ts";
 import { countText } from "../runtime/counts.ts";
 import type { State } from "./state.ts";
 import { formatPast } from "./units.ts";

@@ -5,8 +5,7 @@
  * files, the 503 for visitors and programs, and the mirrors and backups that wait for these files.
  */
 import { lostNamesMax } from "../protocol/health.ts";
-import type { ListedBackup } from "../protocol/internal_files/backup_states.ts";
-import type { ListedMirror, MirrorList } from "../protocol/internal_files/mirror_list.ts";
+import type { ListedBackup, ListedMirror, MirrorList } from "../protocol/internal_files/mirror_list.ts";
 import type { FolderCount, StatusAnswer } from "../protocol/requests.ts";
 import type { MemberId } from "../ring/membership/member.ts";
 import { countText } from "../runtime/counts.ts";

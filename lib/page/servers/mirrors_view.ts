@@ -1,6 +1,5 @@
 /** Shows the mirrors and the backups below the servers, to users with the ring's secret. */
-import type { ListedBackup } from "../../protocol/internal_files/backup_states.ts";
-import type { ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
+import type { ListedBackup, ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
 import { element, find } from "../shared/element.ts";
 import { describeBackup, describeEvent, describeMirror, describeStuck, nameMirror } from "../../status/mirrors.ts";
 import { readJson } from "../read_json.ts";

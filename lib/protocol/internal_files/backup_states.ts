@@ -4,7 +4,7 @@
  *
  * A failure is always a problem. Only an **expected** backup can be late: it has a timer, or has run on three days.
  */
-import type { BackupReport, InstalledBackup } from "../requests.ts";
+import type { BackupReport, InstalledBackup, ListedBackup } from "./mirror_list.ts";
 
 /** The most backups in the list. Those that were tried longest ago are dropped. */
 export const backupsMax = 50;
@@ -26,24 +26,6 @@ export const intervalsMax = 5;
 
 /** The reasons why a backup needs attention. */
 export type BackupTrouble = "failed" | "late";
-
-/** A folder that gets backups. All times are in milliseconds since 1970, by the clock of a server. */
-export interface ListedBackup extends BackupReport {
-  readonly machine: string;
-  /** The ID and the name of its computer, if that has a key of its own. */
-  readonly computerId?: string;
-  readonly computer?: string;
-  /** Its last run, or its installation if there was none. */
-  readonly triedAt: number;
-  /** When it was installed, or has failed after a dismissal, if it was not complete since. Its lateness counts from then. */
-  readonly watchedAt?: number;
-  /** The end of the last complete backup; absent if there was none. */
-  readonly doneAt?: number;
-  /** The time between the last two complete backups, in milliseconds. */
-  readonly intervalMs?: number;
-  /** The last few of these times, the newest first, without those within one day. */
-  readonly intervalsMs?: readonly number[];
-}
 
 /** Why a backup needs attention at the time `now`; `undefined` if all is well. */
 export function troubleOf(backup: ListedBackup, now: number): BackupTrouble | undefined {

@@ -1,8 +1,9 @@
 /** The key of a computer: its file and its password. `lib/files/access/COMPUTERS.md` has the design. */
-import { type MemberId, membersMax } from "../../ring/membership/member.ts";
+import { membersMax } from "../../ring/membership/member.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import {
   listOf,
+  type ObjectOf,
   objectOf,
   oneOf,
   readBoolean,
@@ -18,59 +19,44 @@ import { computersMax } from "../wire/computer_messages.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 import { computerIn, keyNameOfComputer, type Secret } from "../wire/secret.ts";
 
-/** The facts that a computer sends when it joins. */
-export interface Applicant {
-  readonly name: string;
-  /** Equal for all users of one machine. */
-  readonly machine: string;
-  /** Its IP address in its own network. */
-  readonly host: string;
-  /** Whether the ring's secret is, or was, on it. */
-  readonly hadSecret: boolean;
-  /** The IDs of its earlier keys. */
-  readonly replaces: readonly string[];
-}
-
-/** A computer that has joined. Times are in milliseconds since 1970. */
-export interface Computer extends Applicant {
-  /** 16 random hexadecimal digits. */
-  readonly id: string;
-  readonly joinedAt: number;
-  /** The end of the invitation with which it has joined, in seconds since 1970. */
-  readonly invitation: number;
-  /** The ID of the computer that has made that invitation, if one has. */
-  readonly invitedBy?: string;
-  /** The members of the ring when it joined. */
-  readonly servers: readonly MemberId[];
-  readonly endedAt?: number;
-  /** Present, and true, if it has ended only because it has joined again. */
-  readonly isReplaced?: true;
-}
-
 /** The keys of people and links have the versions 1 to 5 (`access_key.ts`). */
 const version = 6;
 
 const readComputerId = textThat((text) => computerIn(keyNameOfComputer(text)) !== undefined, "the ID of a computer");
 
+/** The facts that a computer sends when it joins. */
+export type Applicant = ObjectOf<typeof applicantFields>;
 export const applicantFields = {
   name: readComputerName,
+  /** Equal for all users of one machine. */
   machine: readLabel,
+  /** Its IP address in its own network. */
   host: readLabel,
+  /** Whether the ring's secret is, or was, on it. */
   hadSecret: readBoolean,
+  /** The IDs of its earlier keys. */
   replaces: listOf(readComputerId, computersMax),
 };
 
-const readComputer = objectOf(
-  {
-    version: oneOf([version]),
-    ...applicantFields,
-    id: readComputerId,
-    joinedAt: readDate,
-    invitation: readCount,
-    servers: listOf(readId, membersMax),
-  },
-  { invitedBy: readComputerId, endedAt: readDate, isReplaced: readTrue },
-);
+/** A computer that has joined. Times are in milliseconds since 1970. */
+export type Computer = Omit<ReturnType<typeof readComputer>, "version">;
+const readComputer = objectOf({
+  version: oneOf([version]),
+  ...applicantFields,
+  /** 16 random hexadecimal digits. */
+  id: readComputerId,
+  joinedAt: readDate,
+  /** The end of the invitation with which it has joined, in seconds since 1970. */
+  invitation: readCount,
+  /** The members of the ring when it joined. */
+  servers: listOf(readId, membersMax),
+}, {
+  /** The ID of the computer that has made that invitation, if one has. */
+  invitedBy: readComputerId,
+  endedAt: readDate,
+  /** Present if it has ended only because it has joined again. */
+  isReplaced: readTrue,
+});
 
 export function encodeComputer(computer: Computer): string {
   return `${JSON.stringify({ version, ...computer })}\n`;

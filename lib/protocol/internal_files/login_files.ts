@@ -1,23 +1,29 @@
 /**
  * The files in which a ring stores the logins of browsers, and where these count (`lib/web/auth/logins.ts`).
  */
-import { parseFields } from "../wire/frame.ts";
+import { ignoring } from "../../runtime/errors.ts";
+import { objectOf, readCount, textUpTo } from "../field.ts";
+import { ProtocolError } from "../wire/protocol_error.ts";
+
+const readText = textUpTo(Infinity);
 
 /** A browser that has logged in with the ring's secret, or with a key. */
-export interface StoredLogin {
-  readonly id: string;
-  /** The name of the key; absent for the ring's secret. */
-  readonly user?: string;
-  /** The ID of the computer with which it ends. */
-  readonly computer?: string;
+export type StoredLogin = ReturnType<typeof readLogin>;
+const readLogin = objectOf({
+  id: readText,
   /** The browser and its system, such as `Firefox on Android`. */
-  readonly browser: string;
+  browser: readText,
   /** The IP address from which it has logged in. */
-  readonly client: string;
+  client: readText,
   /** When the login began, and when it ends by itself, in milliseconds since 1970. */
-  readonly since: number;
-  readonly until: number;
-}
+  since: readCount,
+  until: readCount,
+}, {
+  /** The name of the key; absent for the ring's secret. */
+  user: readText,
+  /** The ID of the computer with which it ends. */
+  computer: readText,
+});
 
 /** How many hexadecimal digits the ID of a login has. */
 export const loginIdDigits = 10;
@@ -34,19 +40,7 @@ export function encodeLogin(login: StoredLogin): Uint8Array<ArrayBuffer> {
 
 /** Reads the file of a login; `undefined` if it is damaged. */
 export function decodeLogin(text: string): StoredLogin | undefined {
-  const { id, user, computer, browser, client, since, until } = parseFields(text);
-  const isValid = typeof id === "string" && typeof browser === "string" &&
-    typeof client === "string" && typeof since === "number" && typeof until === "number";
-  if (!isValid) return undefined;
-  return {
-    id,
-    ...(typeof user === "string" && { user }),
-    ...(typeof computer === "string" && { computer }),
-    browser,
-    client,
-    since,
-    until,
-  };
+  return ignoring([SyntaxError, ProtocolError], () => readLogin(JSON.parse(text), "the login"));
 }
 
 /** The logins that still work, the oldest first. `hasKey` returns whether the ring still has a key. */

@@ -10,7 +10,7 @@
  * Backups report in the same way, once at their end (`backup_states.ts`). Both stay listed until the owner dismisses
  * them (`withoutDismissed` in `lib/status/folder_problems.ts`).
  */
-import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
+import { isLive, type Member } from "../../ring/membership/member.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import {
   listOf,
@@ -26,7 +26,7 @@ import {
 } from "../field.ts";
 import { isLongerThan } from "../records/name.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
-import { backupsMax, currentBackups, intervalsMax, isSameFolder, type ListedBackup } from "./backup_states.ts";
+import { backupsMax, currentBackups, intervalsMax, isSameFolder } from "./backup_states.ts";
 
 /** The most mirrors in the list. Those with a key are dropped first, and then those that were seen longest ago. */
 export const mirrorsMax = 100;
@@ -48,42 +48,6 @@ const eventKeptMs = 7 * dayMs;
 /** How long a list without `isLasting` keeps an absent mirror, and a backup after its last try, in milliseconds. */
 const briefKeptMs = { mirror: 30 * dayMs, backup: 100 * dayMs };
 
-/** The origin of a report. */
-interface Source {
-  readonly machine: string;
-  readonly path: string;
-  /** The name of the mirror's key; absent if it has the ring's secret. */
-  readonly key?: string;
-  /** The ID of its computer, if it has joined with a key of its own. */
-  readonly computerId?: string;
-  /** The name of that computer. Unlike its ID, it stays when the computer joins again. */
-  readonly computer?: string;
-}
-
-/** A mirror with its last report. */
-export interface ListedMirror
-  extends Source, Pick<MirrorReport, "waiting" | "stuck" | "stuckCount" | "busyCount" | "unsent" | "folderGoneAt"> {
-  /** The folder of the ring: empty for all files, or with a slash at its end. */
-  readonly folder: string;
-  readonly state: MirrorReport["state"] | "away";
-  /** The server that it is connected to; absent if it is away. */
-  readonly server?: MemberId;
-  /** When a server has last noted that it runs, in milliseconds since 1970. */
-  readonly seenAt: number;
-  /** Stands for the secret that the ring had then (`MirrorKeeper.secretMarks`). */
-  readonly secretMark?: string;
-  /** An earlier report that had all its stuck files, and perhaps more. Its dismissal still counts. */
-  readonly worst?: Pick<MirrorReport, "stuck" | "stuckCount">;
-}
-
-/** An event of a mirror. */
-export interface ListedEvent extends Source, MirrorEvent {
-  /** In milliseconds since 1970. */
-  readonly at: number;
-  /** Present, and true, if it was sent to the webhook. */
-  readonly isTold?: true;
-}
-
 /** The content of the file. The newest event is the first. */
 export interface MirrorList {
   readonly mirrors: readonly ListedMirror[];
@@ -104,8 +68,26 @@ const reported = {
   stuck: listOf(objectOf({ name: readText, reason: readText }), stuckNamedMax),
   stuckCount: readCount,
 };
-const readUnsent = objectOf({ count: readCount, names: listOf(readText, stuckNamedMax) });
+const reportedOptions = {
+  /** When its folder vanished, by its own clock. The state is `stuck` then. */
+  folderGoneAt: readDate,
+  /** The ignored files that the ring lacks, with the first of their names in the folder. Absent if there are none. */
+  unsent: objectOf({ count: readCount, names: listOf(readText, stuckNamedMax) }),
+  /** How many files are stuck only because a program keeps writing them; absent for none. */
+  busyCount: readCount,
+};
 const source = { machine: readText, path: readText };
+const computerSource = {
+  /** The ID of its computer, if that has joined with a key of its own. */
+  computerId: readLabel,
+  /** The name of that computer. Unlike its ID, it stays when the computer joins again. */
+  computer: readText,
+};
+const mirrorSource = {
+  /** The name of the mirror's key; absent if it has the ring's secret. */
+  key: readText,
+  ...computerSource,
+};
 const event = {
   id: readLabel,
   /** An `exposure` is a public file that may be a renamed private one. In a `revert`, files have got older contents. */
@@ -133,27 +115,21 @@ export const readMirrorReport = objectOf({
   machine: readText,
   /** More events: a mirror may send its `revert` events here. A stored list may have this field, too. */
   laterEvents: listOf(readReportedEvent, mirrorEventsMax),
-  /** When its folder vanished, by its own clock. The state is `stuck` then. */
-  folderGoneAt: readDate,
-  /** The ignored files that the ring lacks, with the first of their names in the folder. Absent if there are none. */
-  unsent: readUnsent,
-  /** How many files are stuck only because a program keeps writing them; absent for none. */
-  busyCount: readCount,
+  ...reportedOptions,
 });
 
-/** The result of one `ring backup`, in a WATCH. */
-export type BackupReport = ReturnType<typeof readBackupReport>;
-export const readBackupReport = objectOf({ path: readText }, {
-  machine: readText,
+const backupResult = {
   /** Why it has failed; absent if it is complete. */
   failure: readText,
   /** How often a timer runs it, in milliseconds; absent if that is unknown. */
   periodMs: readCount,
-  /**
-   * The dated folder that stays after a large cleanup. The backup is complete then, and `failure` only explains this.
-   */
+  /** The dated folder that stays after a large cleanup. The backup is complete then, and `failure` only explains this. */
   held: readText,
-});
+};
+
+/** The result of one `ring backup`, in a WATCH. */
+export type BackupReport = ReturnType<typeof readBackupReport>;
+export const readBackupReport = objectOf({ path: readText }, { machine: readText, ...backupResult });
 
 /** The timer of a backup was installed. It `replaces` one for another folder. */
 export type InstalledBackup = ReturnType<typeof readInstalledBackup>;
@@ -169,39 +145,51 @@ export const readMissingFolder = objectOf({
   pathSha256: readDigest,
 }, { machine: readText });
 
-const readBackup = objectOf(
-  { ...source, triedAt: readDate },
-  {
-    failure: readText,
-    doneAt: readDate,
-    watchedAt: readDate,
-    intervalMs: readCount,
-    intervalsMs: listOf(readCount, intervalsMax),
-    periodMs: readCount,
-    held: readText,
-    computerId: readLabel,
-    computer: readText,
-  },
-);
+/** A folder that gets backups. All times are in milliseconds since 1970, by the clock of a server. */
+export type ListedBackup = ReturnType<typeof readBackup>;
+const readBackup = objectOf({
+  ...source,
+  /** Its last run, or its installation if there was none. */
+  triedAt: readDate,
+}, {
+  ...backupResult,
+  /** The end of the last complete backup; absent if there was none. */
+  doneAt: readDate,
+  /** When it was installed, or has failed after a dismissal, if it was not complete since. Its lateness counts from then. */
+  watchedAt: readDate,
+  /** The time between the last two complete backups, in milliseconds. */
+  intervalMs: readCount,
+  /** The last few of these times, the newest first, without those within one day. */
+  intervalsMs: listOf(readCount, intervalsMax),
+  ...computerSource,
+});
 
-const readMirror = objectOf(
-  { ...source, folder: readText, state: oneOf([...states, "away"]), ...reported, seenAt: readDate },
-  {
-    key: readText,
-    computerId: readLabel,
-    computer: readText,
-    server: readId,
-    folderGoneAt: readDate,
-    unsent: readUnsent,
-    busyCount: readCount,
-    worst: objectOf({ stuck: reported.stuck, stuckCount: readCount }),
-    secretMark: readText,
-  },
-);
+/** A mirror with its last report. */
+export type ListedMirror = ReturnType<typeof readMirror>;
+const readMirror = objectOf({
+  ...source,
+  /** The folder of the ring: empty for all files, or with a slash at its end. */
+  folder: readText,
+  state: oneOf([...states, "away"]),
+  ...reported,
+  /** When a server has last noted that it runs, in milliseconds since 1970. */
+  seenAt: readDate,
+}, {
+  ...mirrorSource,
+  /** The server that it is connected to; absent if it is away. */
+  server: readId,
+  ...reportedOptions,
+  /** An earlier report that had all its stuck files, and perhaps more. Its dismissal still counts. */
+  worst: objectOf({ stuck: reported.stuck, stuckCount: readCount }),
+  /** Stands for the secret that the ring had then (`MirrorKeeper.secretMarks`). */
+  secretMark: readText,
+});
 
+/** An event of a mirror. `at` is in milliseconds since 1970. It `isTold` if it was sent to the webhook. */
+export type ListedEvent = ReturnType<typeof readEvent>;
 const readEvent = objectOf(
   { ...source, ...event, at: readDate },
-  { key: readText, computerId: readLabel, computer: readText, command: readLabel, isTold: readTrue },
+  { ...mirrorSource, command: readLabel, isTold: readTrue },
 );
 
 const readList = objectOf(

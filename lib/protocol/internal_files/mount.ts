@@ -8,7 +8,6 @@
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
 import { Buffer } from "node:buffer";
 import { ignoring } from "../../runtime/errors.ts";
-import { optional } from "../field.ts";
 import { nameError, quoteText } from "../records/name.ts";
 import type { StoreHabits } from "../requests.ts";
 import { parseFields } from "../wire/frame.ts";
@@ -105,14 +104,12 @@ export function decodeMount(folder: string, text: string, secret: Secret | undef
   const location = { endpoint, bucket, prefix };
   for (const one of secret?.all ?? []) {
     const credentials = decrypt(Buffer.from(key, "base64"), { key: keyOf(one, folder), location });
-    if (credentials !== undefined) return { folder, ...location, credentials, ...habitsIn(habits) };
+    if (credentials === undefined) continue;
+    // Ignores habits that cannot be read: the mount is safe without them.
+    const known = ignoring([ProtocolError], () => readHabits(habits, "habits"));
+    return { folder, ...location, credentials, ...(known && { habits: known }) };
   }
   return { folder, ...location };
-}
-
-/** Ignores habits that cannot be read: the mount is safe without them. */
-function habitsIn(value: unknown): Pick<Mount, "habits"> {
-  return optional("habits", ignoring([ProtocolError], () => readHabits(value, "habits")));
 }
 
 function keyOf(secret: Secret, folder: string): Uint8Array {

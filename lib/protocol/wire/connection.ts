@@ -175,11 +175,9 @@ export class FrameConnection {
    * @throws {ConnectionError} if the connection is closed or has failed.
    */
   async *body(): AsyncGenerator<Uint8Array, void, void> {
-    let bytes = await this.#nextOfBody();
-    while (bytes !== undefined) {
+    for (let bytes; (bytes = await this.#nextOfBody()) !== undefined;) {
       // The next read overwrites the buffer.
       yield bytes.buffer === this.#buffer.buffer ? bytes.slice() : bytes;
-      bytes = await this.#nextOfBody();
     }
   }
 
@@ -195,11 +193,9 @@ export class FrameConnection {
     }
     const body = new Uint8Array(size);
     let filled = 0;
-    let bytes = await this.#nextOfBody();
-    while (bytes !== undefined) {
+    for (let bytes; (bytes = await this.#nextOfBody()) !== undefined;) {
       body.set(bytes, filled);
       filled += bytes.length;
-      bytes = await this.#nextOfBody();
     }
     return body;
   }
@@ -349,8 +345,7 @@ export class FrameConnection {
   }
 
   #failed(what: string, cause: unknown): ConnectionError {
-    const reason = messageOf(cause);
-    const error = new ConnectionError(`${what}: ${reason}`, { cause });
+    const error = new ConnectionError(`${what}: ${messageOf(cause)}`, { cause });
     this.#fail(error);
     return error;
   }
@@ -563,7 +558,9 @@ export class SendQueue {
       this.#empty?.resolve();
       this.#empty = undefined;
     } catch (cause) {
-      this.#break(asConnectionError(cause));
+      this.#break(
+        cause instanceof ConnectionError ? cause : new ConnectionError(`Cannot send: ${messageOf(cause)}`, { cause }),
+      );
     }
   }
 
@@ -649,24 +646,15 @@ function join(pieces: readonly Uint8Array[], bytes: number): Uint8Array {
   return joined;
 }
 
-function asConnectionError(cause: unknown): ConnectionError {
-  if (cause instanceof ConnectionError) return cause;
-  const reason = messageOf(cause);
-  return new ConnectionError(`Cannot send: ${reason}`, { cause });
-}
-
-/** A promise whose rejection does not count as unhandled if nobody awaits it. */
+/** A promise whose rejection does not count as unhandled. No error is lost: `receive()` throws the same one. */
 function deferred(): PromiseWithResolvers<void> {
   const result = Promise.withResolvers<void>();
-  result.promise.catch(ignore);
+  result.promise.catch(() => {});
   return result;
 }
 
 function rejected(error: ConnectionError): Promise<void> {
-  const promise = Promise.reject(error);
-  promise.catch(ignore);
+  const { promise, reject } = deferred();
+  reject(error);
   return promise;
 }
-
-/** Handles a rejection, so that it does not count as unhandled. No error is lost: `receive()` throws the same one. */
-function ignore(): void {}

@@ -79,18 +79,13 @@ const readPackFields = objectOf({
 const readPack: typeof readPackFields = (value, at) => {
   const pack = readPackFields(value, at);
   const { size, files } = pack;
+  const refusal = (reason: string) => new ProtocolError(400, `Cannot accept a PACK: ${reason}`);
   const large = files.find((file) => file.size > inlineBytesMax);
-  const reason = large !== undefined
-    ? `${quoteText(large.item)} has more than ${inlineBytesMax} bytes`
-    : size > packedBytesMax
-    ? `it has more than ${packedBytesMax} bytes`
-    : files.length === 0
-    ? "it has no files"
-    : files.reduce((sum, file) => sum + file.size, 0) !== size
-    ? `its files do not have ${size} bytes`
-    : undefined;
-  if (reason === undefined) return pack;
-  throw new ProtocolError(400, `Cannot accept a PACK: ${reason}`);
+  if (large !== undefined) throw refusal(`${quoteText(large.item)} has more than ${inlineBytesMax} bytes`);
+  if (size > packedBytesMax) throw refusal(`it has more than ${packedBytesMax} bytes`);
+  if (files.length === 0) throw refusal("it has no files");
+  if (files.reduce((sum, file) => sum + file.size, 0) !== size) throw refusal(`its files do not have ${size} bytes`);
+  return pack;
 };
 
 /** The requests. */

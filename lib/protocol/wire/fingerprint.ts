@@ -3,22 +3,20 @@ import { listOf, objectOf, readCount, readDigest } from "../field.ts";
 import { Secret, secretLengthMax, secretLengthMin } from "./secret.ts";
 
 /** The fingerprint of one secret. */
-export interface Fingerprint {
-  readonly length: number;
+export type Fingerprint = ReturnType<typeof readFingerprint>;
+const readFingerprint = objectOf({
+  length: readCount,
   /** The sum of its characters, modulo `sumRange`. Only parts of a text with this sum need an HMAC. */
-  readonly sum: number;
-  readonly proof: string;
-}
+  sum: readCount,
+  proof: readDigest,
+});
 
 const sumRange = 4096;
 
 /** More secrets than a server admits at one time. */
 const fingerprintsMax = 64;
 
-export const readFingerprints = listOf(
-  objectOf({ length: readCount, sum: readCount, proof: readDigest }),
-  fingerprintsMax,
-);
+export const readFingerprints = listOf(readFingerprint, fingerprintsMax);
 
 /** The fingerprints of all accepted secrets. */
 export function fingerprintsOf(secret: Secret): readonly Fingerprint[] {

@@ -122,14 +122,11 @@ export class FrameDecoder {
   }
 
   #describeIncomplete(): string {
-    switch (this.#state) {
-      case "length":
-        return `frame: the connection ended after ${this.#lengthRead} of the ${lengthBytes} bytes ` + `of its length`;
-      case "object":
-        return `frame: the connection ended after ${this.#partialRead} of its ${this.#length} bytes`;
-      case "body":
-        return `body: the connection ended ${this.#bodyLeft} bytes before its end`;
-    }
+    if (this.#state === "body") return `body: the connection ended ${this.#bodyLeft} bytes before its end`;
+    const read = this.#state === "length"
+      ? `${this.#lengthRead} of the ${lengthBytes} bytes of its length`
+      : `${this.#partialRead} of its ${this.#length} bytes`;
+    return `frame: the connection ended after ${read}`;
   }
 
   #step(bytesMax: number): FrameEvent | undefined {

@@ -120,105 +120,64 @@ const readCommandType = objectOf({ type: oneOf(["WRITE", "FIND", "SURVEY", "COLL
 const readCommand: Reader<Command> = (value, at) => commandReaders[readCommandType(value, at).type](value, at);
 
 const envelope = { from: readId, to: readId };
-
+const hopFields = { ...envelope, hop: readCount, circle: readCircle };
 const checkFields = { ...envelope, sequence: readCount, list: readDigest, files: readDigest, wall: readCount };
 const checkOptions = { full: readTrue, hasSite: readBoolean };
 
 /** The `body` of a FORWARD or a PAGE is not in its JSON. */
-const memberReaders = new Map<string, Reader<MemberMessage>>([
-  [
-    "INSERT",
-    objectOf(
-      { type: oneOf(["INSERT"]), from: readId, incarnation: readCount, address: readAddress, position: readPosition },
-      { wall: readCount, passes: readCount },
-    ),
-  ],
-  ["INSERTED", objectOf({ type: oneOf(["INSERTED"]), ...envelope, stamp: readStamp, members: readMembers })],
-  ["CHECK", objectOf({ type: oneOf(["CHECK"]), ...checkFields }, checkOptions)],
-  ["CHECKED", objectOf({ type: oneOf(["CHECKED"]), ...checkFields }, { ...checkOptions, members: readMembers })],
-  ["ASK", objectOf({ type: oneOf(["ASK"]), ...envelope, suspect: readId })],
-  ["VOUCH", objectOf({ type: oneOf(["VOUCH"]), ...envelope, suspect: readId })],
-  [
-    "UPDATE",
-    objectOf({
-      type: oneOf(["UPDATE"]),
-      ...envelope,
-      hop: readCount,
-      circle: readCircle,
-      stamp: readStamp,
-      members: readMembers,
-    }),
-  ],
-  [
-    "FORWARD",
-    objectOf(
-      { type: oneOf(["FORWARD"]), ...envelope, hop: readCount, circle: readCircle, errand: readCommand },
-      { members: readMembers },
-    ),
-  ],
-  ["ACK", objectOf({ type: oneOf(["ACK"]), ...envelope, hop: readCount })],
-  [
-    "REPORT",
-    objectOf(
-      { type: oneOf(["REPORT"]), ...envelope, circle: objectOf(circleName), deed: oneOf(deliveryStatuses) },
-      { members: readMembers, claims: readClaims, outcomeOf: readStamp },
-    ),
-  ],
-  [
-    "COMPARE",
-    objectOf(
-      {
-        type: oneOf(["COMPARE"]),
-        ...envelope,
-        sequence: readCount,
-        member: readMember,
-        digests: readBucketDigests,
-        after: emptyOr(readName),
-      },
-      {
-        bodies: readTrue,
-        due: readTrue,
-        within: objectOf({
-          places: listOf(textUpTo(nameBytesMax), placesMax),
-          pages: listOf(readDigest, pageDigestsMax),
-        }),
-      },
-    ),
-  ],
-  [
-    "PAGE",
-    objectOf(
-      { type: oneOf(["PAGE"]), ...envelope, sequence: readCount, records: readRecords },
-      {
-        next: readName,
-        partial: readTrue,
-        fileCount: readCount,
-        privateFileCount: readCount,
-        compared: readIds,
-        lacks: readLacks,
-        collectedUpTo: readStamp,
-        firstFilesAt: readIds,
-        named: readIds,
-        awaited: readIds,
-        due: listOf(readDueEntry, pageRecordsMax),
-      },
-    ),
-  ],
-  ["MISSED", objectOf({ type: oneOf(["MISSED"]), ...envelope })],
-  [
-    "REFUSE",
-    objectOf(
-      {
-        type: oneOf(["REFUSE"]),
-        ...envelope,
-        status: oneOf([403, 409, 421, 503]),
-        intended: emptyOr(readId),
-        error: readError,
-      },
-      { uptime: readCount },
-    ),
-  ],
-]);
+const memberTable: Readonly<Record<MemberMessage["type"], Reader<MemberMessage>>> = {
+  INSERT: objectOf(
+    { type: oneOf(["INSERT"]), from: readId, incarnation: readCount, address: readAddress, position: readPosition },
+    { wall: readCount, passes: readCount },
+  ),
+  INSERTED: objectOf({ type: oneOf(["INSERTED"]), ...envelope, stamp: readStamp, members: readMembers }),
+  CHECK: objectOf({ type: oneOf(["CHECK"]), ...checkFields }, checkOptions),
+  CHECKED: objectOf({ type: oneOf(["CHECKED"]), ...checkFields }, { ...checkOptions, members: readMembers }),
+  ASK: objectOf({ type: oneOf(["ASK"]), ...envelope, suspect: readId }),
+  VOUCH: objectOf({ type: oneOf(["VOUCH"]), ...envelope, suspect: readId }),
+  UPDATE: objectOf({ type: oneOf(["UPDATE"]), ...hopFields, stamp: readStamp, members: readMembers }),
+  FORWARD: objectOf({ type: oneOf(["FORWARD"]), ...hopFields, errand: readCommand }, { members: readMembers }),
+  ACK: objectOf({ type: oneOf(["ACK"]), ...envelope, hop: readCount }),
+  REPORT: objectOf(
+    { type: oneOf(["REPORT"]), ...envelope, circle: objectOf(circleName), deed: oneOf(deliveryStatuses) },
+    { members: readMembers, claims: readClaims, outcomeOf: readStamp },
+  ),
+  COMPARE: objectOf({
+    type: oneOf(["COMPARE"]),
+    ...envelope,
+    sequence: readCount,
+    member: readMember,
+    digests: readBucketDigests,
+    after: emptyOr(readName),
+  }, {
+    bodies: readTrue,
+    due: readTrue,
+    within: objectOf({ places: listOf(textUpTo(nameBytesMax), placesMax), pages: listOf(readDigest, pageDigestsMax) }),
+  }),
+  PAGE: objectOf({ type: oneOf(["PAGE"]), ...envelope, sequence: readCount, records: readRecords }, {
+    next: readName,
+    partial: readTrue,
+    fileCount: readCount,
+    privateFileCount: readCount,
+    compared: readIds,
+    lacks: readLacks,
+    collectedUpTo: readStamp,
+    firstFilesAt: readIds,
+    named: readIds,
+    awaited: readIds,
+    due: listOf(readDueEntry, pageRecordsMax),
+  }),
+  MISSED: objectOf({ type: oneOf(["MISSED"]), ...envelope }),
+  REFUSE: objectOf({
+    type: oneOf(["REFUSE"]),
+    ...envelope,
+    status: oneOf([403, 409, 421, 503]),
+    intended: emptyOr(readId),
+    error: readError,
+  }, { uptime: readCount }),
+};
+
+const memberReaders = new Map(Object.entries(memberTable));
 
 // Transfers of bodies between servers.
 
@@ -321,13 +280,14 @@ export function withBody(message: Forward, body: Uint8Array): Forward {
   return { ...message, body };
 }
 
-interface DecodeOptions<T> {
-  readonly size: number | undefined;
-  readonly readers: ReadonlyMap<string, Reader<T>>;
-}
-
-function decode<T extends Incoming | Reply | ClientAnswer>(value: JsonObject, { size, readers }: DecodeOptions<T>): T {
-  const type = messageType(value);
+function decode<T extends Incoming | Reply | ClientAnswer>(
+  value: JsonObject,
+  { size, readers }: { readonly size: number | undefined; readonly readers: ReadonlyMap<string, Reader<T>> },
+): T {
+  const type = Object.hasOwn(value, "type") ? value.type : undefined;
+  if (typeof type !== "string") {
+    throw new ProtocolError(400, 'Cannot handle a frame: its "type" is missing or not a string');
+  }
   const read = readers.get(type);
   if (read === undefined) {
     throw new ProtocolError(400, `Cannot handle ${quoteText(type)}: this message type is unknown`);
@@ -335,12 +295,6 @@ function decode<T extends Incoming | Reply | ClientAnswer>(value: JsonObject, { 
   const message = read(value, type);
   if (size !== undefined) checkBody(message, size);
   return message;
-}
-
-function messageType(value: JsonObject): string {
-  const type = Object.hasOwn(value, "type") ? value.type : undefined;
-  if (typeof type === "string") return type;
-  throw new ProtocolError(400, 'Cannot handle a frame: its "type" is missing or not a string');
 }
 
 /** Throws unless a body of `size` bytes may follow this message. */

@@ -102,7 +102,7 @@ export class Secret {
   /** Derives a key for one purpose: 32 bytes, from which the secret cannot be computed. */
   derive(purpose: string, facts: readonly string[]): Uint8Array {
     // JSON separates the facts. Otherwise `["ab", "c"]` and `["a", "bc"]` would have the same HMAC.
-    return hmacOf(this.#text, JSON.stringify([purpose, ...facts]));
+    return createHmac("sha256", this.#text).update(JSON.stringify([purpose, ...facts])).digest();
   }
 
   /** Whether a proof is valid for these facts. The comparison takes constant time. */
@@ -149,10 +149,6 @@ export class Secret {
 /** Compares two texts in constant time. Compares their hashes, as `timingSafeEqual` needs inputs of the same length. */
 function isSame(one: string, other: string): boolean {
   return timingSafeEqual(hashOf(one), hashOf(other));
-}
-
-function hmacOf(key: string, text: string): Uint8Array {
-  return createHmac("sha256", key).update(text).digest();
 }
 
 function hashOf(text: string): Uint8Array {

@@ -13,9 +13,11 @@
  * paused and reports when it is drained.
  */
 import type { Buffer } from "node:buffer";
+import { addAbortListener } from "node:events";
 import { isIP } from "node:net";
 import { connect, type ConnectionOptions, createServer, type PeerCertificate, type TLSSocket } from "node:tls";
 import { selfSignedName } from "../../certificates/certificate.ts";
+import { optional } from "../field.ts";
 import { ByteDuplex, ConnectionError, SocketStream } from "./byte_stream.ts";
 import { type Credentials, type CredentialTexts, dayOf } from "./credentials.ts";
 import { HandshakeError, hasNoSecret, HttpAnswerError, NoTlsError } from "./protocol_error.ts";
@@ -77,8 +79,8 @@ export interface Accepted {
  * @throws {ConnectionError} if the connection ends during the handshake, for example because the other side has waited
  * for too long.
  */
-export function acceptTls(below: ByteDuplex, { certificate, key, authority }: Credentials): Promise<Accepted> {
-  const requestCert = authority !== undefined;
+export function acceptTls(below: ByteDuplex, credentials: Credentials): Promise<Accepted> {
+  const requestCert = credentials.authority !== undefined;
   return new Promise((resolve, reject) => {
     const onEnd = () => {
       below.destroy();
@@ -86,9 +88,7 @@ export function acceptTls(below: ByteDuplex, { certificate, key, authority }: Cr
     };
     // Each connection gets its own `Server` object, so a renewed certificate is used at once.
     const server = createServer({
-      ...(certificate === undefined ? {} : { cert: certificate }),
-      ...(key === undefined ? {} : { key }),
-      ...(authority === undefined ? {} : { ca: authority }),
+      ...optionsOf(credentials),
       requestCert,
       // The caller rejects clients without a valid certificate, so that they get an error message.
       rejectUnauthorized: false,
@@ -142,15 +142,12 @@ export interface SecureOptions {
  * @throws {ConnectionError} if the connection ends during the handshake.
  */
 export function connectTls(below: ByteDuplex, { credentials, host }: SecureOptions): Promise<Connected> {
-  const { certificate, key, authority }: CredentialTexts = credentials ?? {};
   return new Promise((resolve, reject) => {
     const options: ConnectionOptions & { allowHalfOpen: boolean } = {
       socket: below,
       host,
       ...(isIP(host) === 0 ? { servername: host } : {}),
-      ...(certificate === undefined ? {} : { cert: certificate }),
-      ...(key === undefined ? {} : { key }),
-      ...(authority === undefined ? {} : { ca: authority }),
+      ...optionsOf(credentials),
       // The certificate is checked after the handshake (see below), when the reason for a rejection is known.
       rejectUnauthorized: false,
       allowHalfOpen: true,
@@ -158,7 +155,7 @@ export function connectTls(below: ByteDuplex, { credentials, host }: SecureOptio
     const socket = connect(options);
     const fail = (cause: Error) => {
       const reason = below.errored === null
-        ? connectReason(cause, { socket, host, hasAuthority: authority !== undefined })
+        ? connectReason(cause, { socket, host, hasAuthority: credentials?.authority !== undefined })
         : undefined;
       // Ignores later errors.
       socket.on("error", () => {});
@@ -178,7 +175,7 @@ export function connectTls(below: ByteDuplex, { credentials, host }: SecureOptio
     socket.once("secureConnect", () => {
       // Check the certificate before anything is sent.
       const fault = credentials === undefined ? selfSignedFault(socket) : authorityFault(socket);
-      if (fault !== undefined) return fail(new UnauthorizedError(fault));
+      if (fault !== undefined) return fail(Object.assign(new Error(String(fault)), { code: String(fault) }));
       socket.off("error", fail);
       socket.off("end", close);
       below.off("close", close);
@@ -188,12 +185,19 @@ export function connectTls(below: ByteDuplex, { credentials, host }: SecureOptio
   });
 }
 
+/** The credentials as options of `node:tls`. */
+function optionsOf(
+  { certificate, key, authority }: CredentialTexts = {},
+): Pick<ConnectionOptions, "cert" | "key" | "ca"> {
+  return { ...optional("cert", certificate), ...optional("key", key), ...optional("ca", authority) };
+}
+
 /** The error for a connection that has failed during the TLS handshake. This says nothing about certificates. */
 function interrupted(cause: Error): ConnectionError {
   return new ConnectionError(`the TLS handshake was interrupted: ${cause.message}`, { cause });
 }
 
-/** The error code of `node:tls` if the server's certificate is not valid; `undefined` if it is. */
+/** The error code if the server's certificate is not valid. The types of `node:tls` promise an `Error` instead. */
 function authorityFault({ authorized, authorizationError }: TLSSocket): unknown {
   return authorized ? undefined : authorizationError;
 }
@@ -214,9 +218,8 @@ export async function secure(
   { credentials, host, signal }: SecureOptions & { signal: AbortSignal },
 ): Promise<Connected> {
   const below = new ByteDuplex(conn);
-  const close = () => below.destroy();
-  if (signal.aborted) close();
-  signal.addEventListener("abort", close);
+  if (signal.aborted) below.destroy();
+  using _ = addAbortListener(signal, () => below.destroy());
   try {
     const handshake = () => connectTls(below, { credentials, host });
     return await (credentials === undefined ? handshake() : serialize(credentials, handshake));
@@ -224,8 +227,6 @@ export async function secure(
     // A timeout is not a refusal, so it is not a `HandshakeError`.
     if (signal.aborted) throw new ConnectionError("the TLS handshake took too long", { cause });
     throw cause;
-  } finally {
-    signal.removeEventListener("abort", close);
   }
 }
 
@@ -273,18 +274,6 @@ const unknownAuthority: ReadonlySet<unknown> = new Set([
   "SELF_SIGNED_CERT_IN_CHAIN",
   "DEPTH_ZERO_SELF_SIGNED_CERT",
 ]);
-
-/** The certificate of the server is not accepted. `code` is the reason. */
-class UnauthorizedError extends Error {
-  override readonly name = "UnauthorizedError";
-  readonly code: string;
-
-  /** `reason` is an error code: `node:tls` reports a code where its types promise an `Error`. */
-  constructor(reason: unknown) {
-    super(String(reason));
-    this.code = String(reason);
-  }
-}
 
 /** Explains why a TLS connection to a server failed; `undefined` if the connection was only closed or interrupted. */
 function connectReason(

@@ -4,11 +4,11 @@ import { existsSync } from "node:fs";
 import {
   backupsMax,
   currentBackups,
-  type ListedBackup,
   troubleOf,
   withInstallation,
   withReport,
 } from "../../../../lib/protocol/internal_files/backup_states.ts";
+import type { ListedBackup } from "../../../../lib/protocol/internal_files/mirror_list.ts";
 import { HealthNotes } from "../../../../lib/server/health/health_notes.ts";
 import { Jobs } from "../../../../lib/server/jobs.ts";
 import { Courier } from "../../../../lib/server/health/notifications/courier.ts";
