@@ -8,7 +8,6 @@ import { folderAbove } from "../protocol/records/name.ts";
 import { countText } from "../runtime/counts.ts";
 import { home, lacksFiles, publicUrl, ringUrl } from "./addresses.ts";
 import { Actions, type OnProgress } from "./controls/actions.ts";
-import { announce } from "./controls/announcer.ts";
 import { Circle } from "./servers/circle.ts";
 import { type Done, noteClock, takeLinkNews } from "./command.ts";
 import { startDropZone } from "./uploads/drop_zone.ts";
@@ -76,9 +75,9 @@ let checksShownFrom = -Infinity;
 
 dropRepeatedPresses();
 startTheme(find("theme", HTMLButtonElement));
-const toast = new Toast(announce);
+const toast = new Toast();
 const actions = new Actions(toast);
-const selection = new Selection(announce);
+const selection = new Selection();
 const files: FileList = new FileList(selection, {
   firstList,
   running: actions,

@@ -6,9 +6,8 @@
 import { encodeReference, isWithin } from "../protocol/records/name.ts";
 import { ignoring } from "../runtime/errors.ts";
 
-type Part = "files" | "deploys" | "history" | "servers";
-
 export const parts = ["files", "deploys", "history", "servers"] as const;
+type Part = typeof parts[number];
 
 /**
  * The current route, or that of a link. For files `rest` is the name of a file, or of a folder with a slash at its end.

@@ -53,12 +53,8 @@ export class Panel {
     this.#closeTo = closeTo;
     this.#route = location.hash;
     this.#heading = element("h2", { tabindex: -1 }, title);
-    const close = element("a", {
-      class: "button quiet icon",
-      href: closeTo,
-      "aria-label": "Close",
-      title: "Close (Esc)",
-    }, icon("close"));
+    const closer = { class: "button quiet icon", href: closeTo, "aria-label": "Close", title: "Close (Esc)" };
+    const close = element("a", closer, icon("close"));
     this.#root.replaceChildren(element("header", {}, this.#heading, close), ...content);
     this.#root.hidden = false;
     this.#rest.hidden = true;

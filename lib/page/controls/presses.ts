@@ -2,7 +2,7 @@
  * One press of a button or a key acts once, everywhere on the page. The second click of a double click and the repeats
  * of a held key are dropped: by then another file, or an Undo button, may be in the same place.
  */
-import { setAttributes } from "../shared/element.ts";
+import { type Attributes, type Child, element, setAttributes } from "../shared/element.ts";
 
 /** The controls that people click quickly on purpose. None of them changes a file. */
 const repeatable = "[data-repeats], th, .pick, .choosing .tiles";
@@ -48,4 +48,11 @@ export async function whileBusy(control: Element, work: unknown): Promise<void> 
 /** Calls `act` at a click on a button, which is busy until the result of `act` has resolved. */
 export function onPress(button: Element, act: () => unknown): void {
   button.addEventListener("click", () => whileBusy(button, act()));
+}
+
+/** Makes a button that behaves as with {@linkcode onPress}. */
+export function pressButton(attributes: Attributes, act: () => unknown, ...children: Child[]): HTMLButtonElement {
+  const made = element("button", { type: "button", ...attributes }, ...children);
+  onPress(made, act);
+  return made;
 }

@@ -1,5 +1,6 @@
 /** The toast: a message about the last action, with a button such as Undo. */
 import { find, setText } from "../shared/element.ts";
+import { announce } from "./announcer.ts";
 
 /** How long a message is visible, in milliseconds. */
 const shownMs = 10_000;
@@ -9,15 +10,12 @@ export class Toast {
   #root = find("toast", HTMLElement);
   #text = find("toast-text", HTMLElement);
   #action = find("toast-action", HTMLButtonElement);
-  #announce;
   #act: () => void = () => {};
   /** The element that had the focus before the message, and gets it back afterwards. */
   #before: EventTarget | null = null;
   #hiding: ReturnType<typeof setTimeout> | undefined;
 
-  /** @param announce lets screen readers read a sentence */
-  constructor(announce: (text: string) => void) {
-    this.#announce = announce;
+  constructor() {
     this.#action.addEventListener("click", () => {
       const act = this.#act;
       this.hide();
@@ -74,7 +72,7 @@ export class Toast {
     this.#action.hidden = action === "";
     this.#root.hidden = false;
     if (this.#root.classList.toggle("busy", isProgress)) return;
-    this.#announce(text);
+    announce(text);
     this.#hiding = setTimeout(() => this.#hideLater(), shownMs);
   }
 

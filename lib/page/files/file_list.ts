@@ -324,15 +324,11 @@ export class FileList {
       { text: "All files", name: "" },
       ...parts.map((text, index) => ({ text, name: `${parts.slice(0, index + 1).join("/")}/` })),
     ].filter(({ name }) => name.length >= (this.#shared?.root?.length ?? 0));
-    const items = crumbs.map(({ text, name }) =>
-      element(
-        "li",
-        {},
-        name === folder
-          ? element("span", { "aria-current": "page", role: "heading", "aria-level": 2 }, text)
-          : element("a", { href: fileRoute(name) }, text),
-      )
-    );
+    const items = crumbs.map(({ text, name }) => {
+      const current = { "aria-current": "page", role: "heading", "aria-level": 2 };
+      const crumb = name === folder ? element("span", current, text) : element("a", { href: fileRoute(name) }, text);
+      return element("li", {}, crumb);
+    });
     this.#crumbs.replaceChildren(element("ol", {}, ...items));
     // Each result of a search names its own readers. The word keeps its space, so that the search field stays in place.
     find("access", HTMLElement).style.visibility = this.#folder.search === "" ? "" : "hidden";

@@ -3,12 +3,13 @@ import type { Version } from "../../protocol/http_replies.ts";
 import { sizeText } from "../../runtime/counts.ts";
 import { downloadAttributes, fileUrl, lacksFiles, publicUrl, tabUrl } from "../addresses.ts";
 import { copyLine } from "../controls/copy_line.ts";
-import { onPress } from "../controls/presses.ts";
-import { element } from "../shared/element.ts";
+import { pressButton } from "../controls/presses.ts";
+import { button, element } from "../shared/element.ts";
+import { describeReaders } from "./destination.ts";
+import { showPreview } from "./preview.ts";
 import { describeKind } from "../../albums/file_kind.ts";
 import { type Entry, ReadError, readFiles } from "./folder.ts";
 import { icon } from "../controls/icon.ts";
-import { loadOnDemand } from "../load_on_demand.ts";
 import { lastPart } from "./names.ts";
 import type { Panel } from "../controls/panel.ts";
 import { contentQuery, type Source } from "../photos/thumbnail_urls.ts";
@@ -109,9 +110,7 @@ export class FilePanel {
   /** Asks the server who can read the file. */
   async showReaders(): Promise<void> {
     const [name, readers] = [this.#name, this.#readers];
-    if (!readers.isConnected) return;
-    const parts = await loadOnDemand().catch(() => undefined);
-    readers.textContent = await parts?.describeReaders(name) ?? "Unknown";
+    if (readers.isConnected) readers.textContent = await describeReaders(name) ?? "Unknown";
   }
 
   #showVersions(): void {
@@ -145,8 +144,8 @@ export class FilePanel {
 
   /** Renders an older version of the file. */
   #past(version: Version): HTMLDivElement[] {
-    const back = element("button", { type: "button", class: "primary" }, icon("back"), "Bring this one back");
-    back.addEventListener("click", () => this.#actions.onBringBack(this.#name, version));
+    const bringBack = () => this.#actions.onBringBack(this.#name, version);
+    const back = button({ class: "primary" }, bringBack, icon("back"), "Bring this one back");
     const url = versionUrl(this.#name, version);
     return [
       previewOf({ ...version, name: version.name ?? this.#name, url }),
@@ -192,10 +191,7 @@ function actionButton(
   { label, name, users = "writers" }: { label: string; name: string; users?: "owners" | "writers" },
   act: () => unknown,
 ): HTMLButtonElement {
-  const attributes = { type: "button", class: users, "aria-label": label };
-  const button = element("button", attributes, icon(name), label.replace(/ .*/, ""));
-  onPress(button, act);
-  return button;
+  return pressButton({ class: users, "aria-label": label }, act, icon(name), label.replace(/ .*/, ""));
 }
 
 /** A list of facts, each with a label. */
@@ -224,7 +220,6 @@ async function findFile(name: string): Promise<Entry | undefined> {
 
 function previewOf(file: Source): HTMLDivElement {
   const host = element("div", { class: "preview" });
-  // If the server does not answer, the top of the page says so.
-  loadOnDemand().then(({ showPreview }) => showPreview(host, file), () => {});
+  showPreview(host, file);
   return host;
 }

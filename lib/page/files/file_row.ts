@@ -3,7 +3,7 @@ import type { Lock } from "../../protocol/http_replies.ts";
 import { folderAbove } from "../../protocol/records/name.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import { downloadAttributes } from "../addresses.ts";
-import { element } from "../shared/element.ts";
+import { button, element } from "../shared/element.ts";
 import { isFolder, isPicture, isVideo, mayBeScript } from "../../albums/file_kind.ts";
 import type { Entry } from "./folder.ts";
 import { fileIcon, icon } from "../controls/icon.ts";
@@ -66,19 +66,17 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
     isFolder(entry)
       ? icon("folder", "folder")
       : fileIcon(isPicture(entry) ? "image/" : mayBeScript(entry) ? "" : contentType),
-    ...(thumbnail === undefined ? [] : [thumbnail]),
+    thumbnail,
     element("span", { class: "both" }, words(text), element("span", { class: "meta" }, meta)),
-    ...(place === "" ? [] : [element("span", { class: "path" }, place)]),
-    ...(links === "" ? [] : [element("span", { class: "shared" }, icon("share"), links)]),
-    ...(isTile && (badge !== "" || isVideo(entry))
-      ? [element("span", { class: isVideo(entry) ? "badge film" : "badge" }, badge)]
-      : []),
+    place !== "" && element("span", { class: "path" }, place),
+    links !== "" && element("span", { class: "shared" }, icon("share"), links),
+    isTile && (badge !== "" || isVideo(entry)) &&
+      element("span", { class: isVideo(entry) ? "badge film" : "badge" }, badge),
   );
   const cells = [
     element("td", { class: "pick" }, ...pick),
-    element("td", { class: "name" }, link, ...(lock === undefined ? [] : [padlock(lock)])),
+    element("td", { class: "name" }, heading !== "" && element("h2", {}, heading), link, lock && padlock(lock)),
   ];
-  if (heading !== "") cells[1]?.prepend(element("h2", {}, heading));
   if (isTile) return element("tr", attributes, ...cells);
   const actions = at === undefined ? presentActions(entry, text, options) : pastActions(entry, text, options);
   return element(
@@ -95,8 +93,7 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
 function presentActions(entry: Entry, text: string, { onDelete }: RowOptions): HTMLElement[] {
   const { name } = entry;
   const labelled = (title: string) => ({ "aria-label": `${title} ${text}`, title });
-  const remove = element("button", { type: "button", class: "quiet icon", ...labelled("Delete") }, icon("bin"));
-  remove.addEventListener("click", () => onDelete([name]));
+  const remove = button({ class: "quiet icon", ...labelled("Delete") }, () => onDelete([name]), icon("bin"));
   if (isFolder(entry)) return [remove];
   const download = { ...downloadAttributes(name), class: "button quiet icon", ...labelled("Download") };
   return [element("a", download, icon("down")), remove];
@@ -107,9 +104,8 @@ function pastActions({ name, stamp, since }: Entry, text: string, { onBringBack 
   if (stamp === undefined || since === undefined) return [];
   const written = new Date(stampMillis(stamp)).toISOString();
   const title = `Bring ${text} back`;
-  const back = element("button", { type: "button", class: "quiet icon", "aria-label": title, title }, icon("back"));
-  back.addEventListener("click", () => onBringBack(name, { stamp, written }));
-  return [back];
+  const bringBack = () => onBringBack(name, { stamp, written });
+  return [button({ class: "quiet icon", "aria-label": title, title }, bringBack, icon("back"))];
 }
 
 /** A padlock for a locked file, with the owner and the end of the lock. */

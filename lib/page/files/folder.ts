@@ -155,11 +155,7 @@ export class Folder {
       this.#isStarting = false;
       startedAt = performance.now();
       const entries = this.search === ""
-        ? readFolder(this, {
-          signal,
-          onAccess: (access) => this.access = access,
-          onEarlier: (name) => this.earlier = name,
-        })
+        ? this.#readEntries(signal)
         : readFound({ words: this.search, prefix: this.name }, signal);
       for await (const entry of entries) {
         if (entry === "pause") {
@@ -187,6 +183,24 @@ export class Folder {
     const newer = this.#newer ?? [];
     this.#newer = undefined;
     for (const record of newer) this.apply(record);
+  }
+
+  /** Reads the entries, at present or at a past time. Yields `"pause"` after each page of the list. */
+  async *#readEntries(signal: AbortSignal): AsyncGenerator<Entry | "pause"> {
+    const { name: folder, at } = this;
+    const path = at === undefined ? "folder.json" : `at/${new Date(at).toISOString()}/${encodeReference(folder)}`;
+    const place = at === undefined ? { name: folder } : {};
+    for (let after: string | undefined = ""; after !== undefined;) {
+      const page: Replies["folder.json"] = await readAnswer<"folder.json">(request(path, { ...place, after }, signal));
+      if (at === undefined) this.access = accessOf(page);
+      this.earlier = page.earlier;
+      for (const { type: _, name, modified, bytes, ...entry } of page.entries) {
+        const size = bytes === undefined || entry.isMore ? {} : { size: bytes };
+        yield { ...size, ...entry, name: folder + name, modified: Date.parse(modified) };
+      }
+      yield "pause";
+      after = page.next;
+    }
   }
 
   /** Stops reading while the server does not answer. */
@@ -273,37 +287,6 @@ async function readStart(
   return { entries: new Map(files), access: accessOf(readers) };
 }
 
-/**
- * Reads the entries of a folder, at present or at a past time. Yields `"pause"` after each page of the list.
- *
- * @param options `onAccess` gets who can read the folder at present, and `onEarlier` its name before a rename
- */
-async function* readFolder(
-  { name: folder, at }: { name: string; at?: number | undefined },
-  { signal, onAccess, onEarlier }: {
-    signal: AbortSignal;
-    onAccess: (access: Access) => void;
-    onEarlier: (name: string | undefined) => void;
-  },
-): AsyncGenerator<Entry | "pause"> {
-  const path = at === undefined ? "folder.json" : `at/${new Date(at).toISOString()}/${encodeReference(folder)}`;
-  const place = at === undefined ? { name: folder } : {};
-  let after: string | undefined = "";
-  while (after !== undefined) {
-    const { entries, next, earlier, ...readers }: Replies["folder.json"] = await readAnswer<"folder.json">(
-      request(path, { ...place, after }, signal),
-    );
-    if (at === undefined) onAccess(accessOf(readers));
-    onEarlier(earlier);
-    for (const { type: _, name, modified, bytes, ...entry } of entries) {
-      const size = bytes === undefined || entry.isMore ? {} : { size: bytes };
-      yield { ...size, ...entry, name: folder + name, modified: Date.parse(modified) };
-    }
-    yield "pause";
-    after = next;
-  }
-}
-
 /** Reads the results of a search: files, and empty folders. */
 async function* readFound(
   query: { prefix: string; words: string },
@@ -320,14 +303,13 @@ export async function* readFiles(
   query: { prefix: string; words?: string; folders?: string; limit?: string },
   signal?: AbortSignal,
 ): AsyncGenerator<Entry | "pause"> {
-  let after: string | undefined = "";
-  while (after !== undefined) {
-    const { files, next }: Replies["files.json"] = await readAnswer<"files.json">(
+  for (let after: string | undefined = ""; after !== undefined;) {
+    const page: Replies["files.json"] = await readAnswer<"files.json">(
       request("files.json", { ...query, after }, signal),
     );
-    for (const { stamp: _, modified, ...file } of files) yield { ...file, modified: Date.parse(modified) };
+    for (const { stamp: _, modified, ...file } of page.files) yield { ...file, modified: Date.parse(modified) };
     yield "pause";
-    after = next;
+    after = page.next;
   }
 }
 

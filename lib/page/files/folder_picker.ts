@@ -5,7 +5,7 @@
 import { isFolder, isOfSystem, type Named } from "../../albums/file_kind.ts";
 import { folderAbove } from "../../protocol/records/name.ts";
 import { icon } from "../controls/icon.ts";
-import { element, find, setText } from "../shared/element.ts";
+import { button, element, find, setText } from "../shared/element.ts";
 import { readNames } from "./folder_names.ts";
 import { lastPart } from "./names.ts";
 
@@ -61,14 +61,13 @@ export function showFolderPicker(
   }
 
   function buttonFor(folder: string, { symbol, label }: { symbol: string; label: string }): HTMLElement {
-    const attributes = { type: "button", class: "quiet", tabindex: -1, "data-folder": folder };
-    const button = element("button", attributes, icon(symbol), element("span", {}, label));
-    button.addEventListener("click", () => {
+    const choose = () => {
       field.value = textFor(folder, field.value.trim());
       field.scrollLeft = field.scrollWidth;
       show();
-    });
-    return button;
+    };
+    const attributes = { class: "quiet", tabindex: -1, "data-folder": folder };
+    return button(attributes, choose, icon(symbol), element("span", {}, label));
   }
 
   /** The arrow keys move through the folders, so that Tab leaves a long list in one step. */

@@ -1,5 +1,6 @@
 /** The selection: files and folders that are selected in the list, for actions on several of them. */
 import { countText, sizeText } from "../../runtime/counts.ts";
+import { announce } from "../controls/announcer.ts";
 import { element, find, setAttributes, setText } from "../shared/element.ts";
 import type { Entry } from "./folder.ts";
 import { lastPart } from "./names.ts";
@@ -12,7 +13,6 @@ export class Selection {
   /** Lets a tap on a tile select it. */
   #choose = find("album-choose", HTMLButtonElement);
   #isChoosing = false;
-  #announce;
   /** By name. */
   #picked = new Map<string, Entry>();
   /** All entries in the list. */
@@ -24,9 +24,7 @@ export class Selection {
   /** Called when the selection has changed. */
   onChange = () => {};
 
-  /** @param announce lets screen readers read a sentence */
-  constructor(announce: (text: string) => void) {
-    this.#announce = announce;
+  constructor() {
     this.#head.addEventListener("click", () => this.#set(this.#shown, this.#head.checked));
     find("selection-all", HTMLButtonElement).addEventListener("click", () => this.#set(this.#shown, true));
     find("selection-clear", HTMLButtonElement).addEventListener("click", () => this.clear());
@@ -122,7 +120,7 @@ export class Selection {
     }
     this.#show();
     this.onChange();
-    this.#announce(`${this.#picked.size.toLocaleString("en")} selected`);
+    announce(`${this.#picked.size.toLocaleString("en")} selected`);
   }
 
   #show(): void {

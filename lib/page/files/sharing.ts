@@ -6,9 +6,9 @@ import { home } from "../addresses.ts";
 import { call, serverTime, takeLinkNews } from "../command.ts";
 import { linkLine } from "../controls/copy_line.ts";
 import { icon } from "../controls/icon.ts";
-import { onPress, whileBusy } from "../controls/presses.ts";
+import { pressButton, whileBusy } from "../controls/presses.ts";
 import { followChanges } from "../changes.ts";
-import { element, setText } from "../shared/element.ts";
+import { button, element, setText } from "../shared/element.ts";
 import { placeOf } from "./link_counts.ts";
 import { lastPart } from "./names.ts";
 import { readStored, store } from "../shared/stored.ts";
@@ -85,12 +85,12 @@ export async function openSharing(
   const title = lastPart(place).replace(/\/$/, "") || "all files";
   const list = element("ul", { class: "shares", "aria-label": "Links" });
   const result = element("div", { role: "status" });
-  const close = element(
-    "button",
-    { type: "button", class: "quiet icon", "aria-label": "Close", title: "Close" },
+  const close = button(
+    { class: "quiet icon", "aria-label": "Close", title: "Close" },
+    () => dialog.close(),
     icon("close"),
   );
-  const another = element("button", { id: "sharing-new", type: "button", hidden: true }, icon("plus"), "New link");
+  const another = button({ id: "sharing-new", hidden: true }, beginLink, icon("plus"), "New link");
   const placeQuery = { [isFile(place) ? "file" : "folder"]: place };
   let facts: Facts = { isPrivate };
   // In a ring with a site folder, only the other top folders can be opened and closed.
@@ -116,18 +116,17 @@ export async function openSharing(
     showLink(label, url);
     await (loading = load());
   });
-  const dialog = element(
+  const dialog: HTMLDialogElement = element(
     "dialog",
     { class: "share", "aria-labelledby": "sharing-title" },
     element("header", {}, element("h2", { id: "sharing-title" }, `Share ${title}`), close),
     ...[result, list, another, form, access.line],
   );
-  another.addEventListener("click", () => {
+
+  function beginLink(): void {
     result.replaceChildren();
     showForm(true);
-  });
-  close.addEventListener("click", () => dialog.close());
-  dialog.addEventListener("close", () => dialog.remove());
+  }
 
   /** The choices for a new link take much space, so a button stands for them while there are links to see. */
   function showForm(isShown: boolean): void {
@@ -393,28 +392,19 @@ function shareItem(
   },
 ): HTMLLIElement {
   const { name, label = name, isLink = false, until } = share;
-  const button: (action: Action, text: string, rest: string) => HTMLElement = (action, text, rest) => {
-    const button = element("button", { type: "button", "aria-label": `${text} ${rest}` }, text);
-    onPress(button, () => act(share, action));
-    return button;
-  };
+  const buttonFor = (action: Action, text: string, rest = `the link for ${label}`) =>
+    pressButton({ "aria-label": `${text} ${rest}` }, () => act(share, action), text);
   const isUsable = isLink && !hasEnded;
   const buttons = element(
     "div",
     {},
-    ...(isUsable && !hasExpired(share) ? [button("link", "Show", `the link for ${label}`)] : []),
-    ...(isUsable && until !== undefined
-      ? [button("extend", "Extend", `the link for ${label} by ${extensionDays} days`)]
-      : []),
-    ...(hasEnded && canOpen(share, place) ? [button("relink", "Use here", `the link for ${label}`)] : []),
-    button("unshare", "Revoke", `the share with ${label}`),
+    isUsable && !hasExpired(share) && buttonFor("link", "Show"),
+    isUsable && until !== undefined && buttonFor("extend", "Extend", `the link for ${label} by ${extensionDays} days`),
+    hasEnded && canOpen(share, place) && buttonFor("relink", "Use here"),
+    buttonFor("unshare", "Revoke", `the share with ${label}`),
   );
-  return element(
-    "li",
-    {},
-    element("span", {}, element("b", {}, label), " ", element("small", { class: "soft" }, rights)),
-    buttons,
-  );
+  const words = element("span", {}, element("b", {}, label), " ", element("small", { class: "soft" }, rights));
+  return element("li", {}, words, buttons);
 }
 
 /** Says who can read a place that is not open to everybody. */
@@ -487,9 +477,6 @@ async function confirmAccess(folder: string, isPrivate: boolean): Promise<boolea
 }
 
 function choice(label: string, options: readonly (readonly [value: string, text: string])[]): HTMLSelectElement {
-  return element(
-    "select",
-    { "aria-label": label },
-    ...options.map(([value, text]) => element("option", { value }, text)),
-  );
+  const items = options.map(([value, text]) => element("option", { value }, text));
+  return element("select", { "aria-label": label }, ...items);
 }

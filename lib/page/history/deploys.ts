@@ -7,7 +7,7 @@ import { home, isOutsideSite, publicUrl, ringUrl } from "../addresses.ts";
 import { beginCommand, call, type Done } from "../command.ts";
 import { copyLine } from "../controls/copy_line.ts";
 import { icon } from "../controls/icon.ts";
-import { onPress } from "../controls/presses.ts";
+import { pressButton } from "../controls/presses.ts";
 import { ask } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
 import { inPageWords } from "../reasons.ts";
@@ -67,23 +67,18 @@ export class Deploys {
   }
 
   #showPreviews(previews: readonly Preview[]): void {
-    replaceContent(
-      this.#previews,
-      ...(previews.length === 0
-        ? [
-          element("p", { class: "soft" }, "Look at a site before it is live. This makes a preview:"),
-          copyLine("ring sync site/ --preview"),
-        ]
-        : [element("ol", {}, ...previews.map((preview) => this.#previewItem(preview)))]),
-    );
+    if (previews.length > 0) {
+      return replaceContent(this.#previews, element("ol", {}, ...previews.map((one) => this.#previewItem(one))));
+    }
+    const hint = element("p", { class: "soft" }, "Look at a site before it is live. This makes a preview:");
+    replaceContent(this.#previews, hint, copyLine("ring sync site/ --preview"));
   }
 
   #showDeploys({ deploys, next }: Replies["deploys.json"]): void {
-    const older = element("button", { type: "button" }, "Older");
-    onPress(older, () => {
+    const older = pressButton({}, () => {
       this.#pages++;
       return this.load();
-    });
+    }, "Older");
     replaceContent(
       this.#deploys,
       ...(deploys.length === 0 ? [] : [
@@ -98,26 +93,18 @@ export class Deploys {
     const { folder, files, name, label, until } = preview;
     const count = files === undefined ? undefined : countText(files, "file");
     const open = { class: "button", target: "_blank", rel: "noopener" };
-    const publish = element("button", { type: "button", class: "primary" }, "Make live");
-    onPress(publish, () => this.#publish(preview.id, folder === "" ? "The preview" : `The preview of ${folder}`));
+    const subject = folder === "" ? "The preview" : `The preview of ${folder}`;
+    const publish = pressButton({ class: "primary" }, () => this.#publish(preview.id, subject), "Make live");
+    // No address of the site shows a private folder.
+    const opener = !isOutsideSite(folder, this.#ring.status) &&
+      element("a", { ...open, href: this.#urlOf(preview) }, icon("out"), "Open");
+    const details = listText([authorOf(preview, this.#ring), "not live yet"]);
     const words = element(
       "div",
       {},
       headline([name, folder || "All files", count, label]),
-      element(
-        "small",
-        { title: `Kept until ${formatExactly(Date.parse(until))}` },
-        listText([authorOf(preview, this.#ring), "not live yet"]),
-      ),
-      element(
-        "div",
-        { class: "buttons" },
-        publish,
-        // No address of the site shows a private folder.
-        ...isOutsideSite(folder, this.#ring.status)
-          ? []
-          : [element("a", { ...open, href: this.#urlOf(preview) }, icon("out"), "Open")],
-      ),
+      element("small", { title: `Kept until ${formatExactly(Date.parse(until))}` }, details),
+      element("div", { class: "buttons" }, publish, opener),
     );
     return element("li", {}, timeOf(preview), element("span", { class: "sym" }, icon("layers")), words);
   }
@@ -125,8 +112,7 @@ export class Deploys {
   #deployItem(deploy: Deploy): HTMLLIElement {
     const { id, folder, label, isLive } = deploy;
     const action = isLive ? "Undo" : "Make live";
-    const button = element("button", { type: "button", "aria-label": `${action}: deploy ${id}` }, action);
-    onPress(button, () => isLive ? this.#actions.onUndo(id) : this.#askAndRollBack(deploy));
+    const act = () => isLive ? this.#actions.onUndo(id) : this.#askAndRollBack(deploy);
     const details = listText([isLive ? "Live now" : undefined, authorOf(deploy, this.#ring), id]);
     return element(
       "li",
@@ -135,7 +121,8 @@ export class Deploys {
       element("span", { class: isLive ? "sym good" : "sym" }, icon(isLive ? "check" : "up")),
       element("div", {}, headline([folder || "All files", label]), element("small", {}, details)),
       // Both actions need older versions.
-      ...(this.#ring.status?.undoBytes === undefined ? [] : [button]),
+      this.#ring.status?.undoBytes !== undefined &&
+        pressButton({ "aria-label": `${action}: deploy ${id}` }, act, action),
     );
   }
 

@@ -104,18 +104,11 @@ export class History {
     const sharing = this.isReader
       ? []
       : describeSharing(this.#sharing, this.#ring.labels).filter(({ at }) => at >= from);
-    return [
-      ...describeCommands(
-        this.#commands.map((command) => ({
-          ...command,
-          by: authorOf(command, this.#ring),
-          deploy: this.#deploys.get(command.id),
-        })),
-        canUndo,
-      ),
-      ...sharing,
-      ...describeChanges(status?.changes ?? [], names),
-    ].sort((a, b) => b.at - a.at);
+    const commands = this.#commands.map((command) => (
+      { ...command, by: authorOf(command, this.#ring), deploy: this.#deploys.get(command.id) }
+    ));
+    return [...describeCommands(commands, canUndo), ...sharing, ...describeChanges(status?.changes ?? [], names)]
+      .sort((a, b) => b.at - a.at);
   }
 
   /** Whether this user may not read the log of commands. */
@@ -170,7 +163,7 @@ export class History {
   }
 
   async loadMore(): Promise<void> {
-    const page = await readJson("log.json", this.#next === undefined ? {} : { before: this.#next });
+    const page = await readJson("log.json", { before: this.#next });
     if (page === undefined) return;
     await this.#loadDeploys(page.commands);
     this.#commands.push(...page.commands);

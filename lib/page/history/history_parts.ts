@@ -10,7 +10,7 @@ import type { Toast } from "../controls/toast.ts";
 import type { FileList } from "../files/file_list.ts";
 import { readRoute } from "../route.ts";
 import type { Ring } from "../servers/ring.ts";
-import { element, find, replaceContent } from "../shared/element.ts";
+import { button, element, find, replaceContent } from "../shared/element.ts";
 import { Deploys } from "./deploys.ts";
 import { type Deed, History } from "./history.ts";
 import { HistoryView, undoLabel } from "./history_view.ts";
@@ -94,13 +94,10 @@ export class HistoryParts {
 
   #latelyItem(deed: Deed): HTMLLIElement {
     const { at, by, text, tone, isUndone, undo } = deed;
-    const words = element("p", {}, `${by === undefined ? "" : `${by} `}${text} `);
-    if (isUndone) words.append(element("span", { class: "soft" }, "(undone)"));
-    if (undo !== undefined) {
-      const button = element("button", { type: "button", class: "link", "aria-label": undoLabel(deed) }, "Undo");
-      button.addEventListener("click", () => this.#undoing.askAndUndo(undo));
-      words.append(button);
-    }
+    const undoer = undo !== undefined &&
+      button({ class: "link", "aria-label": undoLabel(deed) }, () => this.#undoing.askAndUndo(undo), "Undo");
+    const undone = isUndone && element("span", { class: "soft" }, "(undone)");
+    const words = element("p", {}, `${by === undefined ? "" : `${by} `}${text} `, undone, undoer);
     const time = element("time", { datetime: new Date(at).toISOString() }, formatBriefly(at));
     return element("li", { class: tone }, time, words);
   }

@@ -1,5 +1,5 @@
 /** The history as a list: day by day, one row for a sitting, with Undo. */
-import { element, find, replaceContent, setText } from "../shared/element.ts";
+import { button, element, find, replaceContent, setText } from "../shared/element.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import type { Deed, History } from "./history.ts";
 import { icon } from "../controls/icon.ts";
@@ -60,8 +60,8 @@ export class HistoryView {
 
   show(): void {
     const { deeds, keptFrom, hasMore, isReader } = this.#history;
-    for (const button of this.#filters.querySelectorAll("button")) {
-      button.setAttribute("aria-pressed", `${button.dataset.filter === this.#filter}`);
+    for (const chip of this.#filters.querySelectorAll("button")) {
+      chip.setAttribute("aria-pressed", `${chip.dataset.filter === this.#filter}`);
     }
     const shown = deeds.filter(({ kind }) => this.#filter === "all" || kind === this.#filter);
     this.#showDays([...groupBy(shown, ({ at }) => dayOf(at))]);
@@ -90,15 +90,15 @@ export class HistoryView {
     if (sitting.length === 1) return deedItem(sitting[0], { onUndo, pictures });
     const item = deedItem(sumUp(sitting), { onUndo, pictures });
     const changes = element("ol", {}, ...sitting.map((deed) => deedItem(deed, { onUndo })));
-    const button = element("button", { type: "button", class: "quiet" }, `${sitting.length} changes`, icon("next"));
-    const show = (isOpen: boolean) => {
+    const toggle = () => show(changes.hidden === true);
+    const opener = button({ class: "quiet" }, toggle, `${sitting.length} changes`, icon("next"));
+    const show = (isOpen: boolean): void => {
       changes.hidden = !isOpen;
-      button.setAttribute("aria-expanded", `${isOpen}`);
+      opener.setAttribute("aria-expanded", `${isOpen}`);
       for (const { at } of sitting) this.#opened[isOpen ? "add" : "delete"](at);
     };
     show(sitting.some(({ at }) => this.#opened.has(at)));
-    button.addEventListener("click", () => show(changes.hidden === true));
-    item.append(button, changes);
+    item.append(opener, changes);
     return item;
   }
 
@@ -114,12 +114,8 @@ export class HistoryView {
     return [...photos].slice(0, picturesMax).map(([name, written]) => {
       const image = element("img", { alt: "" });
       this.#thumbnails.show(image, { name, written, modified: 0, url: versionUrl(name, { written }) });
-      return element(
-        "a",
-        { href: fileRoute(name), title: lastPart(name), "aria-label": lastPart(name) },
-        icon("picture"),
-        image,
-      );
+      const label = lastPart(name);
+      return element("a", { href: fileRoute(name), title: label, "aria-label": label }, icon("picture"), image);
     });
   }
 }
@@ -131,30 +127,20 @@ function deedItem(
 ): HTMLLIElement {
   const { at, text, by, more, names = [], undo, isUndone } = deed;
   const time = element("time", { datetime: new Date(at).toISOString() }, clockOf(at));
-  const links = names.flatMap((
-    name,
-    index,
-  ) => [
-    ...(index === 0 ? [] : [", "]),
+  const links = names.flatMap((name, index) => [
+    index > 0 && ", ",
     element("a", { href: fileRoute(name), title: name }, names.length === 1 ? "See its versions" : lastPart(name)),
   ]);
   const words = element(
     "div",
     {},
     element("p", {}, ...(by === undefined ? [] : [element("b", {}, by), " "]), text),
-    element("small", {}, ...(isUndone ? ["undone; "] : []), ...links, more),
+    element("small", {}, isUndone && "undone; ", ...links, more),
     element("div", { class: "pictures" }, ...pictures),
   );
-  const button = element("button", { type: "button", "aria-label": undoLabel(deed) }, "Undo");
-  button.addEventListener("click", () => undo !== undefined && onUndo(undo));
-  return element(
-    "li",
-    { class: isUndone ? "undone" : false },
-    time,
-    element("span", { class: `sym ${deed.tone}` }, icon(deed.icon)),
-    words,
-    ...(undo === undefined ? [] : [button]),
-  );
+  const symbol = element("span", { class: `sym ${deed.tone}` }, icon(deed.icon));
+  const undoer = undo !== undefined && button({ "aria-label": undoLabel(deed) }, () => onUndo(undo), "Undo");
+  return element("li", { class: isUndone ? "undone" : false }, time, symbol, words, undoer);
 }
 
 /** The label of a button "Undo" for screen readers. It names the entry, as there are many such buttons. */

@@ -6,7 +6,7 @@ import { home, ringUrl } from "../addresses.ts";
 import { ask } from "../controls/question.ts";
 import { beginCommand, call, changeBack, type Done } from "../command.ts";
 import { authorOf } from "./authors.ts";
-import { element } from "../shared/element.ts";
+import { button, element } from "../shared/element.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 import { daysBetween, formatMoment } from "../../status/units.ts";
@@ -47,16 +47,14 @@ export function versionList(
       name && `as ${name}`,
       movedFrom && `moved from ${movedFrom}`,
     ];
-    const view = element(
-      "button",
-      { type: "button", class: "quiet", "aria-label": `View the version of ${moment}` },
+    const view = button(
+      { class: "quiet", "aria-label": `View the version of ${moment}` },
+      () => onView(version),
       "View",
     );
-    view.addEventListener("click", () => onView(version));
-    const end = deleted ? [] : stamp === seen ? [element("small", {}, "shown")] : [view];
     const kind = stamp === seen && index > 0 ? "seen" : index === 0 && !deleted ? "now" : "";
     const words = element("span", {}, moment, element("small", {}, details.filter(Boolean).join(", ")));
-    return element("li", { class: kind }, words, ...end);
+    return element("li", { class: kind }, words, !deleted && (stamp === seen ? element("small", {}, "shown") : view));
   });
   const count = versions.filter(({ deleted }) => !deleted).length;
   const title = count > 1 ? `${count} versions` : "One version";

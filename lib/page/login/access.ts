@@ -1,12 +1,12 @@
 /** "Who has access": a dialog that lists all that can get into the ring, each with the way to end it. */
 import { type AccessRow, describeAccess } from "../../status/access.ts";
 import { type Answer, call, takeLinkNews } from "../command.ts";
-import { onPress } from "../controls/presses.ts";
+import { pressButton } from "../controls/presses.ts";
 import { ask } from "../controls/question.ts";
 import { showOnScreen } from "../controls/screen_dialog.ts";
 import { readJson } from "../read_json.ts";
 import { followChanges } from "../changes.ts";
-import { element, replaceContent } from "../shared/element.ts";
+import { button, element, replaceContent } from "../shared/element.ts";
 import { keepAnswer } from "./logout.ts";
 
 const headings: Readonly<Record<AccessRow["kind"], string>> = {
@@ -28,6 +28,8 @@ interface Ending {
   readonly effect: string;
 }
 
+const unsharing = { verb: "Revoke", path: "unshare", parameter: "name" } as const;
+
 /** The other kinds end with a command, or by themselves. */
 const endings: Readonly<Partial<Record<AccessRow["kind"], Ending>>> = {
   computer: {
@@ -37,25 +39,15 @@ const endings: Readonly<Partial<Record<AccessRow["kind"], Ending>>> = {
     effect: "Its key, its logins and its invitations are revoked. To come back, it has to join again.",
   },
   login: { verb: "Revoke", path: "end-login", parameter: "id", effect: "It has to log in again." },
-  key: {
-    verb: "Revoke",
-    path: "unshare",
-    parameter: "name",
-    effect: "Its password stops working. This cannot be undone.",
-  },
-  link: {
-    verb: "Revoke",
-    path: "unshare",
-    parameter: "name",
-    effect: "Its address stops working. This cannot be undone.",
-  },
+  key: { ...unsharing, effect: "Its password stops working. This cannot be undone." },
+  link: { ...unsharing, effect: "Its address stops working. This cannot be undone." },
 };
 
 export async function showAccess(): Promise<void> {
   const list = element("div", {}, element("p", { class: "soft" }, "Asking all servers…"));
   const result = element("div", { role: "status" });
-  const close = element("button", { type: "button", autofocus: true }, "Close");
-  const dialog = element(
+  const close = button({ autofocus: true }, () => dialog.close(), "Close");
+  const dialog: HTMLDialogElement = element(
     "dialog",
     { class: "access", "aria-labelledby": "access-title" },
     element("div", { class: "head" }, element("h2", { id: "access-title" }, "Who has access"), close),
@@ -63,8 +55,6 @@ export async function showAccess(): Promise<void> {
   );
   let [requests, shown] = [0, ""];
   followChanges(["share", "past"], showList, dialog);
-  close.addEventListener("click", () => dialog.close());
-  dialog.addEventListener("close", () => dialog.remove());
 
   async function end(row: AccessRow, { verb, path, parameter, effect }: Ending): Promise<void> {
     const name = nameOf(row);
@@ -124,9 +114,8 @@ function itemOf(row: AccessRow, onEnd: (row: AccessRow, ending: Ending) => Promi
     if (row.end) text.append(element("span", { class: "small soft" }, "To revoke it: ", element("code", {}, row.end)));
     return element("li", {}, text);
   }
-  const button = element("button", { type: "button", "aria-label": `${ending.verb} ${nameOf(row)}` }, ending.verb);
-  onPress(button, () => onEnd(row, ending));
-  return element("li", {}, text, button);
+  const label = `${ending.verb} ${nameOf(row)}`;
+  return element("li", {}, text, pressButton({ "aria-label": label }, () => onEnd(row, ending), ending.verb));
 }
 
 /** A sentence of the server, which has commands between backticks. */

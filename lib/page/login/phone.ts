@@ -2,7 +2,8 @@
 import { renderSVG } from "uqr";
 import { home } from "../addresses.ts";
 import { call } from "../command.ts";
-import { element } from "../shared/element.ts";
+import { showOnce } from "../controls/screen_dialog.ts";
+import { button, element } from "../shared/element.ts";
 
 const homeScreenHint = "Then choose “Add to home screen” in the phone’s browser, to open it like an app.";
 
@@ -19,8 +20,7 @@ export async function showPhoneCode(): Promise<void> {
   const content = "error" in answer
     ? [element("p", {}, `There is no code now: ${answer.error}`)]
     : loginCodeOf(new URL(answer.json.link, home).href);
-  const close = element("button", { type: "button" }, "Close");
-  const dialog = element(
+  const dialog: HTMLDialogElement = element(
     "dialog",
     { "aria-labelledby": "phone-title" },
     element("h2", { id: "phone-title" }, "Use on your phone"),
@@ -28,12 +28,9 @@ export async function showPhoneCode(): Promise<void> {
     ...content,
     element("p", { class: "small soft" }, homeScreenHint),
     ...reachWarning(),
-    element("div", { class: "buttons" }, close),
+    element("div", { class: "buttons" }, button({}, () => dialog.close(), "Close")),
   );
-  close.addEventListener("click", () => dialog.close());
-  dialog.addEventListener("close", () => dialog.remove());
-  document.body.append(dialog);
-  dialog.showModal();
+  showOnce(dialog);
 }
 
 /** The QR code of a login, and a checkbox that changes it into the code for 30 days. */

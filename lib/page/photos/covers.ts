@@ -61,9 +61,6 @@ export class Covers {
 function describeCover({ photos, films, isMore, taken }: Cover, { files = 0 }: Entry): string[] {
   const times = timesOf(new Map(Object.entries(taken).map(([name, taken]) => [name, { taken }])));
   const count = formatCounts({ photo: photos, film: films }) || formatCounts({ file: files });
-  return [
-    formatDates([...times.values()], { month: "short", year: "numeric" }),
-    count && isMore ? `over ${count}` : count,
-  ]
-    .filter(Boolean);
+  const months = formatDates([...times.values()], { month: "short", year: "numeric" });
+  return [months, count && isMore ? `over ${count}` : count].filter(Boolean);
 }

@@ -1,6 +1,7 @@
 /** The dialog in which a guest or a visitor gets an address for one photo. The owner makes a link in `sharing.ts`. */
 import { linkLine } from "../controls/copy_line.ts";
-import { element } from "../shared/element.ts";
+import { showOnce } from "../controls/screen_dialog.ts";
+import { button, element } from "../shared/element.ts";
 import { home } from "../addresses.ts";
 import { call } from "../command.ts";
 import { lastPart } from "../files/names.ts";
@@ -8,8 +9,7 @@ import type { Photo } from "./thumbnail_urls.ts";
 
 /** @param plainUrl the address of the file for people who may read it anyway */
 export async function sendPhoto({ name, isPrivate }: Photo, plainUrl: string): Promise<void> {
-  const close = element("button", { type: "button", class: "quiet" }, "Close");
-  const dialog = element(
+  const dialog: HTMLDialogElement = element(
     "dialog",
     { class: "sending", "aria-labelledby": "sending-title" },
     element("h2", { id: "sending-title" }, "Send this photo"),
@@ -17,12 +17,9 @@ export async function sendPhoto({ name, isPrivate }: Photo, plainUrl: string): P
       isPrivate ? "It is private: this address opens it only after a login." : "Everybody can open this address.",
       { url: plainUrl, name },
     ),
-    element("div", { class: "buttons" }, close),
+    element("div", { class: "buttons" }, button({ class: "quiet" }, () => dialog.close(), "Close")),
   );
-  close.addEventListener("click", () => dialog.close());
-  dialog.addEventListener("close", () => dialog.remove());
-  document.body.append(dialog);
-  dialog.showModal();
+  showOnce(dialog);
 }
 
 async function askForLink(name: string): Promise<HTMLElement[]> {

@@ -10,7 +10,7 @@ import { downloadAttributes } from "../addresses.ts";
 import { reasonIn } from "../command.ts";
 import { element, replaceContent, setAttributes, setText } from "../shared/element.ts";
 import { icon } from "../controls/icon.ts";
-import { onPress } from "../controls/presses.ts";
+import { pressButton } from "../controls/presses.ts";
 import { describeKind, isVideo } from "../../albums/file_kind.ts";
 import { lastPart } from "../files/names.ts";
 import { formatClock, formatDay } from "../../albums/arrangement.ts";
@@ -310,10 +310,7 @@ function button(
   { label, symbol }: { label: string; symbol: string },
   act: () => unknown,
 ): HTMLButtonElement {
-  const attributes = { id: `viewer-${name}`, type: "button", class: "icon", "aria-label": label, title: label };
-  const made = element("button", attributes, icon(symbol));
-  onPress(made, act);
-  return made;
+  return pressButton({ id: `viewer-${name}`, class: "icon", "aria-label": label, title: label }, act, icon(symbol));
 }
 
 /** Resolves with whether the picture has arrived. */
@@ -343,17 +340,9 @@ function describePhoto(photo: ViewedPhoto): HTMLElement[] {
   const { taken, companions } = photo;
   const files = [photo, ...companions].map((file) => {
     const name = lastPart(file.name);
-    const download = {
-      ...downloadAttributes(file.name),
-      class: "button icon",
-      title: "Download",
-      "aria-label": `Download ${name}`,
-    };
-    return item(
-      name,
-      `${describeKind(file)}, ${sizeText(file.size ?? 0)}`,
-      element("a", download, icon("down")),
-    );
+    const labels = { title: "Download", "aria-label": `Download ${name}` };
+    const download = element("a", { ...downloadAttributes(file.name), class: "button icon", ...labels }, icon("down"));
+    return item(name, `${describeKind(file)}, ${sizeText(file.size ?? 0)}`, download);
   });
   const when = taken === undefined
     ? item("No date", "The file does not say when it was taken")

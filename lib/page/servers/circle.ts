@@ -5,7 +5,7 @@
  * so that users need not distinguish colours.
  */
 import { element, setAttributes, setText, shape } from "../shared/element.ts";
-import type { Travel } from "../shared/travel.ts";
+import type { Travel } from "./hops.ts";
 import { describeServer, type ListedFacts as ServerFacts } from "./facts.ts";
 import { arcPath, clockwise, pointOf, round } from "../shared/geometry.ts";
 import { serverRoute } from "../route.ts";
@@ -112,13 +112,8 @@ export class Circle {
     // Measuring is slow, so it waits until there are servers to draw.
     const isMeasured = !this.#options.isSmall && servers.length > 0;
     this.#width = isMeasured ? Math.min(width, this.#host.clientWidth || width) : width;
-    const shown = JSON.stringify([
-      this.#width,
-      chosen,
-      ...servers.map((
-        server,
-      ) => [server.id, server.address, server.name, server.isOwn, markOf(server), describeServer(server)]),
-    ]);
+    const looks = servers.map((one) => [one.id, one.address, one.name, one.isOwn, markOf(one), describeServer(one)]);
+    const shown = JSON.stringify([this.#width, chosen, looks]);
     if (shown === this.#shown) return;
     this.#shown = shown;
     this.#count = servers.length;
@@ -210,11 +205,9 @@ export class Circle {
       this.#elements.set(mark.id, root);
       const { facts } = mark;
       const { x, y } = pointOf(mark);
+      const marking = [facts.isOwn && "own", facts.address === chosen && "chosen", mark.size < 7 && "tiny"];
       setAttributes(root, {
-        class:
-          ["server", markOf(facts), facts.isOwn && "own", facts.address === chosen && "chosen"].filter(Boolean).join(
-            " ",
-          ) + (mark.size < 7 ? " tiny" : ""),
+        class: ["server", markOf(facts), ...marking].filter(Boolean).join(" "),
         ...(isSmall ? {} : {
           href: serverRoute(facts.address),
           "aria-label": `${facts.name} ${describeServer(facts)}`,
@@ -249,18 +242,10 @@ export class Circle {
     // A label with only the name is next to the disc.
     if (isQuiet && isUp) lines.shift();
     // The spaces separate the texts for screen readers.
-    return texts.flatMap((
-      text,
-      index,
-    ) => [
-      " ",
-      shape("text", {
-        x: round(from),
-        y: round(lines[index] ?? 0),
-        "text-anchor": anchor,
-        ...(index === 0 ? {} : { class: "said" }),
-      }, text),
-    ]);
+    return texts.flatMap((text, index) => {
+      const place = { x: round(from), y: round(lines[index] ?? 0), "text-anchor": anchor };
+      return [" ", shape("text", { ...place, class: index > 0 && "said" }, text)];
+    });
   }
 
   /** @param target the element under the pointer or with the focus. The centre of the circle describes its server */
@@ -325,13 +310,9 @@ export function markOf(facts: Marked): keyof typeof signs {
 
 /** A disc with its sign, for lists and for the legend. */
 export function keyOf(facts: Marked): SVGSVGElement {
-  const root = shape("svg", {
-    class: `server ${markOf(facts)}${facts.isOwn ? " own" : ""}`,
-    viewBox: "-11 -11 22 22",
-    "aria-hidden": "true",
-  });
-  root.append(...discOf({ facts, size: 8.6 }, { isTouched: false, isCrowded: false }));
-  return root;
+  const look = `server ${markOf(facts)}${facts.isOwn ? " own" : ""}`;
+  const disc = discOf({ facts, size: 8.6 }, { isTouched: false, isCrowded: false });
+  return shape("svg", { class: look, viewBox: "-11 -11 22 22", "aria-hidden": "true" }, ...disc);
 }
 
 /** @param options whether the disc can be touched, and whether there are many discs */
@@ -342,21 +323,12 @@ function discOf(
   const { state, share = 0 } = facts;
   const sign = signs[markOf(facts)];
   const scale = round(Math.min(1.1, size / (size < 9 ? 12 : 15)));
+  const part = { pathLength: 1, transform: "rotate(-90)", "stroke-dasharray": `${round(Math.max(0.05, share))} 1` };
   return [
     ...(isTouched ? [shape("circle", { class: "reach", r: isCrowded ? size : 22 })] : []),
     shape("circle", { class: "halo", r: round(size) }),
     shape("circle", { class: "disc", r: round(size) }),
-    ...(state === "joining"
-      ? [
-        shape("circle", {
-          class: "part",
-          r: round(size),
-          pathLength: 1,
-          transform: "rotate(-90)",
-          "stroke-dasharray": `${round(Math.max(0.05, share))} 1`,
-        }),
-      ]
-      : []),
+    ...(state === "joining" ? [shape("circle", { class: "part", r: round(size), ...part })] : []),
     ...(size >= 7 ? [shape("path", { class: "sign", d: sign, transform: `scale(${scale})` })] : []),
   ];
 }

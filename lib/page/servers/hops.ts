@@ -5,7 +5,20 @@
  * servers within milliseconds, so the page shows it in slow motion: each hop of a circle begins when the previous one
  * has ended.
  */
-import type { Hop, Travel } from "../shared/travel.ts";
+
+/** A message from one server to the next. */
+export interface Hop {
+  /** CHECK, FORWARD, …. */
+  message: string;
+  direction: "sent" | "received";
+  from: string;
+  to: string;
+  circle?: string;
+  creator?: string;
+}
+
+/** A hop with the times at which the page shows it, in milliseconds of `performance.now()`. */
+export type Travel = { hop: Hop; startsAt: number; endsAt: number };
 
 /** The longest time between the two reports of a hop, in milliseconds. */
 const pairMs = 900;

@@ -74,14 +74,8 @@ class Plot {
   constructor(host: HTMLElement, format: (value: number) => string) {
     this.#value = host.querySelector(".value") ?? host;
     this.#format = format;
-    host.append(
-      shape(
-        "svg",
-        { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: "none", "aria-hidden": "true" },
-        this.#area,
-        this.#line,
-      ),
-    );
+    const attributes = { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: "none", "aria-hidden": "true" };
+    host.append(shape("svg", attributes, this.#area, this.#line));
   }
 
   /** @param sample the number in the last second */

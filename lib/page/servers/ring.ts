@@ -5,7 +5,7 @@
 import type { OwnStatus } from "../../protocol/http_replies.ts";
 import type { Move } from "../../protocol/records/facts.ts";
 import { reportChange } from "../changes.ts";
-import type { Hop } from "../shared/travel.ts";
+import type { Hop } from "./hops.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { isHidden, isLive, type Member, mergeLists } from "../../status/members.ts";
 import { link } from "../login/link.ts";

@@ -7,7 +7,7 @@ import { element, setText } from "../shared/element.ts";
 import { describeServer, type ListedFacts as ServerFacts } from "./facts.ts";
 import { icon } from "../controls/icon.ts";
 import type { Panel } from "../controls/panel.ts";
-import { onPress } from "../controls/presses.ts";
+import { pressButton } from "../controls/presses.ts";
 import { ask } from "../controls/question.ts";
 import { showDisk } from "./servers_view.ts";
 import { readJson } from "../read_json.ts";
@@ -75,13 +75,14 @@ export class ServerPanel {
 
   #buttons({ id, address, name, state, isOwn, href }: ServerFacts): HTMLDivElement {
     const isGone = state === "dead" || state === "left";
-    const dismissal = element("button", { type: "button" }, isGone ? "Forget it" : "Let it leave");
-    onPress(dismissal, () => this.#dismiss({ id, address, name: serverName(name), isGone }));
+    const dismiss = () => this.#dismiss({ id, address, name: serverName(name), isGone });
+    const opener = !isOwn && href !== undefined &&
+      element("a", { class: "button", href }, icon("out"), "Open its web UI");
     return element(
       "div",
       { class: "buttons" },
-      ...(isOwn || href === undefined ? [] : [element("a", { class: "button", href }, icon("out"), "Open its web UI")]),
-      dismissal,
+      opener,
+      pressButton({}, dismiss, isGone ? "Forget it" : "Let it leave"),
     );
   }
 

@@ -76,14 +76,10 @@ function showLegend(): void {
   find("legend", HTMLElement).replaceChildren(
     messageItem("CHECK: is the next server alive?", { isFile: false }),
     messageItem("FORWARD: a file goes to the next server", { isFile: true }),
-    ...rows.map(([state, text]) =>
-      element(
-        "li",
-        {},
-        keyOf({ ...key, ...state === "lacking" ? { state: "alive", has: "part" } : { state } }),
-        element("span", {}, text),
-      )
-    ),
+    ...rows.map(([state, text]) => {
+      const disc = keyOf({ ...key, ...state === "lacking" ? { state: "alive", has: "part" } : { state } });
+      return element("li", {}, disc, element("span", {}, text));
+    }),
   );
 }
 

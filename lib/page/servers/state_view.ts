@@ -2,7 +2,7 @@
 import { countText } from "../../runtime/counts.ts";
 import { Circle } from "./circle.ts";
 import { copyLine } from "../controls/copy_line.ts";
-import { element, replaceContent, setAttributes, setText } from "../shared/element.ts";
+import { button, element, replaceContent, setAttributes, setText } from "../shared/element.ts";
 import type { ListedFacts as ServerFacts } from "./facts.ts";
 import { icon } from "../controls/icon.ts";
 import { serverRoute } from "../route.ts";
@@ -96,9 +96,7 @@ export class StateView {
     if ("code" in part) return this.#renderCode(part.code);
     if ("command" in part) return copyLine(part.command);
     if ("href" in part) return element("a", { href: part.href }, part.text);
-    const button = element("button", { type: "button" }, part.text);
-    button.addEventListener("click", () => this.#actions[part.action]());
-    return button;
+    return button({}, this.#actions[part.action], part.text);
   }
 
   /** The command that forgets a server becomes a link to its panel, which has a button for that. */

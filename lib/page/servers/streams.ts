@@ -9,7 +9,7 @@ import { type Topic, topics } from "../../protocol/page_topics.ts";
 import type { Move } from "../../protocol/records/facts.ts";
 import type { Member } from "../../status/members.ts";
 import { home, ringUrl } from "../addresses.ts";
-import type { Hop } from "../shared/travel.ts";
+import type { Hop } from "./hops.ts";
 import type { FileChange, Numbers } from "./ring.ts";
 
 /** The first and the longest pause before a stream is opened again, in milliseconds. */

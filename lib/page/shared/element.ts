@@ -2,11 +2,17 @@
 
 const svgNamespace = "http://www.w3.org/2000/svg";
 
-/** Makes an HTML element with these attributes (`true` for one without a value, `false` for none). */
+/** `true` is an attribute without a value, and `false` is none. */
+export type Attributes = Record<string, string | number | boolean>;
+
+/** `false` and `undefined` are left out. */
+export type Child = Node | string | false | undefined;
+
+/** Makes an HTML element. */
 export function element<Tag extends keyof HTMLElementTagNameMap>(
   tag: Tag,
-  attributes: Record<string, string | number | boolean> = {},
-  ...children: ((Node | string))[]
+  attributes: Attributes = {},
+  ...children: Child[]
 ): HTMLElementTagNameMap[Tag] {
   return fill(document.createElement(tag), attributes, children);
 }
@@ -14,14 +20,26 @@ export function element<Tag extends keyof HTMLElementTagNameMap>(
 /** Makes an SVG element. */
 export function shape<Tag extends keyof SVGElementTagNameMap>(
   tag: Tag,
-  attributes: Record<string, string | number | boolean> = {},
-  ...children: ((Node | string))[]
+  attributes: Attributes = {},
+  ...children: Child[]
 ): SVGElementTagNameMap[Tag] {
   return fill(document.createElementNS(svgNamespace, tag), attributes, children);
 }
 
+/** Makes a button that calls `act` at each click. It submits no form. */
+export function button(attributes: Attributes, act: () => unknown, ...children: Child[]): HTMLButtonElement {
+  const made = element("button", { type: "button", ...attributes }, ...children);
+  made.addEventListener("click", () => act());
+  return made;
+}
+
+/** Lets the buttons with these ids call their functions at each click. */
+export function onClicks(acts: Record<string, () => unknown>): void {
+  for (const [id, act] of Object.entries(acts)) find(id, HTMLButtonElement).addEventListener("click", () => act());
+}
+
 /** Sets those attributes of an element that have changed. */
-export function setAttributes(target: Element, attributes: Record<string, string | number | boolean>): void {
+export function setAttributes(target: Element, attributes: Attributes): void {
   for (const [name, value] of Object.entries(attributes)) {
     if (value === false) target.removeAttribute(name);
     else {
@@ -71,12 +89,8 @@ function signOf(control: Element | null): string {
   return `${label} ${control?.getAttribute("href")}`;
 }
 
-function fill<Kind extends Element>(
-  made: Kind,
-  attributes: Record<string, string | number | boolean>,
-  children: readonly (Node | string)[],
-): Kind {
+function fill<Kind extends Element>(made: Kind, attributes: Attributes, children: readonly Child[]): Kind {
   setAttributes(made, attributes);
-  made.append(...children.map((child) => typeof child === "string" ? withoutReversal(child) : child));
+  made.append(...children.flatMap((child) => typeof child === "string" ? withoutReversal(child) : child || []));
   return made;
 }

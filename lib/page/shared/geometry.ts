@@ -21,9 +21,12 @@ export function arcPath(radius: number, from: number, length: number): string {
   const start = pointOf({ angle: from, radius });
   const end = pointOf({ angle: from + length, radius });
   const isLarge = length > Math.PI ? 1 : 0;
-  return `M${round(start.x)} ${round(start.y)}A${round(radius)} ${round(radius)} 0 ${isLarge} 1 ${round(end.x)} ${
-    round(end.y)
-  }`;
+  return `M${pointText(start)}A${round(radius)} ${round(radius)} 0 ${isLarge} 1 ${pointText(end)}`;
+}
+
+/** A point as SVG writes it. */
+export function pointText({ x, y }: { x: number; y: number }): string {
+  return `${round(x)} ${round(y)}`;
 }
 
 export function round(value: number): number {

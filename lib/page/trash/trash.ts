@@ -12,7 +12,7 @@ import { ask } from "../controls/question.ts";
 import { showOnScreen } from "../controls/screen_dialog.ts";
 import type { Ring } from "../servers/ring.ts";
 import { followChanges, reportChange } from "../changes.ts";
-import { element, find } from "../shared/element.ts";
+import { button, element, find } from "../shared/element.ts";
 import { TrashList } from "./trash_list.ts";
 import { countDeleted, type Deleted } from "./deleted_folders.ts";
 
@@ -26,16 +26,12 @@ interface Page {
 /** The button among the tools of a folder. It has words, as the icon of a trash reads as "delete this folder". */
 export class TrashButton {
   readonly #page: Page;
-  readonly #button = element(
-    "button",
-    { id: "bin-open", type: "button", class: "quiet writers" },
-    icon("bin"),
-    "Deleted files",
-  );
+  readonly #button: HTMLButtonElement;
 
   constructor(page: Page) {
     this.#page = page;
-    this.#button.addEventListener("click", () => new TrashDialog(page).open());
+    const open = () => new TrashDialog(page).open();
+    this.#button = button({ id: "bin-open", class: "quiet writers" }, open, icon("bin"), "Deleted files");
     find("tools", HTMLElement).append(this.#button);
     // Guests load the other style sheets, too.
     document.head.append(element("link", { rel: "stylesheet", href: ringUrl(home, "bin.css") }));
@@ -55,9 +51,9 @@ class TrashDialog {
   readonly #dialog = element("dialog", { class: "bin", "aria-labelledby": "bin-title" });
   readonly #state = element("p", { class: "soft", role: "status" });
   readonly #progress = element("progress", { "aria-label": "Progress" });
-  readonly #close = element("button", { type: "button", class: "primary", autofocus: true }, "Close");
-  readonly #empty = element("button", { type: "button" }, "Empty");
-  readonly #restoreAll = element("button", { type: "button" }, "Restore all");
+  readonly #close = button({ class: "primary", autofocus: true }, () => this.#dialog.close(), "Close");
+  readonly #empty = button({}, () => this.#work(() => this.#purge()), "Empty");
+  readonly #restoreAll = button({}, () => this.#work(() => this.#restore(this.#folder, this.#files)), "Restore all");
   #files: Deleted[] = [];
   /** The name of the folder before its rename. */
   #earlier: string | undefined;
@@ -66,11 +62,7 @@ class TrashDialog {
     [this.#page, this.#folder] = [page, page.files.folder];
     const onRestore = (place: string, files?: readonly Deleted[]) => this.#work(() => this.#restore(place, files));
     this.#list = new TrashList({ ring: page.ring, folder: this.#folder, onRestore });
-    this.#restoreAll.addEventListener("click", () => onRestore(this.#folder, this.#files));
-    this.#empty.addEventListener("click", () => this.#work(() => this.#purge()));
     this.#empty.hidden = page.ring.status?.rights !== undefined;
-    this.#close.addEventListener("click", () => this.#dialog.close());
-    this.#dialog.addEventListener("close", () => this.#dialog.remove());
     followChanges(["file", "folder", "past"], () => this.#follow(), this.#dialog);
   }
 

@@ -9,7 +9,7 @@ import { authorOf } from "../history/authors.ts";
 import { versionUrl } from "../history/versions.ts";
 import { Thumbnails } from "../photos/thumbnails.ts";
 import type { Ring } from "../servers/ring.ts";
-import { element } from "../shared/element.ts";
+import { button, element } from "../shared/element.ts";
 import { countDeleted, type Deleted, type DeletedFolder, findDeletedFolders } from "./deleted_folders.ts";
 
 /** How many folders, and how many files of a day, are shown at first; and how many more after each click. */
@@ -84,9 +84,10 @@ export class TrashList {
     const { name, size, contentType, written, until, onlyByName, isOther } = file;
     const isFolder = isFolderName(name);
     const picture = element("span", { class: "deleted-picture" }, isFolder ? icon("folder") : fileIcon(contentType));
+    const url = versionUrl(name, { written });
     if (contentType.startsWith("image/")) {
       const image = picture.appendChild(element("img", { alt: "" }));
-      this.#thumbnails.show(image, { ...file, url: versionUrl(name, { written }), modified: Date.parse(written) });
+      this.#thumbnails.show(image, { ...file, url, modified: Date.parse(written) });
     }
     const facts = [
       isFolder ? "empty" : sizeText(size),
@@ -95,23 +96,16 @@ export class TrashList {
       onlyByName && "affects other files, so restore it by itself",
       isOther && "its name was used again",
     ];
-    const words = element(
-      "p",
-      {},
-      isFolder
-        ? shownName
-        : element("a", { href: versionUrl(name, { written }), target: "_blank", rel: "noopener" }, shownName),
-      element("small", { class: "soft" }, facts.filter(Boolean).join(" · ")),
-    );
-    const link = { href: versionUrl(name, { written }), download: lastPart(name), "aria-label": `Download ${name}` };
+    const title = isFolder ? shownName : element("a", { href: url, target: "_blank", rel: "noopener" }, shownName);
+    const words = element("p", {}, title, element("small", { class: "soft" }, facts.filter(Boolean).join(" · ")));
+    const link = { href: url, download: lastPart(name), "aria-label": `Download ${name}` };
     const action = isOther ? element("a", link, "Download") : this.#restoreButton(name, { label: "Restore" });
     return element("li", { class: "deleted-file" }, picture, words, action);
   }
 
   #restoreButton(place: string, { label, files }: { label: string; files?: readonly Deleted[] }): HTMLElement {
-    const button = element("button", { type: "button", class: "quiet", "aria-label": `${label} ${place}` }, label);
-    button.addEventListener("click", () => this.#options.onRestore(place, files));
-    return button;
+    const restore = () => this.#options.onRestore(place, files);
+    return button({ class: "quiet", "aria-label": `${label} ${place}` }, restore, label);
   }
 
   /** A list with the first items, and a button that shows more. */
@@ -119,14 +113,14 @@ export class TrashList {
     items: readonly Item[],
     { key, noun, render }: { key: string; noun: string; render: (item: Item) => HTMLElement },
   ): HTMLElement[] {
-    const [list, more] = [element("ul"), element("button", { type: "button", class: "quiet" })];
-    const showUpTo = (count: number) => {
+    const list = element("ul");
+    const more = button({ class: "quiet" }, () => showUpTo(list.children.length + shownLater));
+    const showUpTo = (count: number): void => {
       this.#shown.set(key, count);
       list.append(...items.slice(list.children.length, count).map(render));
       more.hidden = count >= items.length;
       more.textContent = more.hidden ? "" : `${countText(items.length - count, `more ${noun}`)}…`;
     };
-    more.addEventListener("click", () => showUpTo(list.children.length + shownLater));
     showUpTo(this.#shown.get(key) ?? shownAtFirst);
     return [list, more];
   }

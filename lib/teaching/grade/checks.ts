@@ -34,9 +34,7 @@ type Answered<Type> = Asked<Type> & Required<Pick<Exchange, "answer">>;
 
 /** Finds the first violation of these checks, or of the two rules that apply to every run. */
 export function findViolation(recording: Recording, checks: readonly Check[]): Violation | undefined {
-  const early = findEarlyEnd(recording);
-  if (early !== undefined) return early;
-  for (const check of checks) {
+  for (const check of [findEarlyEnd, ...checks]) {
     const violation = check(recording);
     if (violation !== undefined) return violation;
   }

@@ -63,6 +63,7 @@ export function filmOf(failure: Failure & { readonly task: Task }): Film {
   const events = recording.events.slice(0, violation.moment.index + 1);
   const endsAt = violation.moment.at;
   const starts = events.filter((event) => event.kind === "start");
+  const cuts = events.filter((event) => event.kind === "cut");
   const timeOf = (kind: "start" | "kill", name: string) =>
     events.find((event) => event.kind === kind && event.server === name)?.at ?? endsAt + 1;
   const messages = events.flatMap((event) => event.kind === "send" ? [event.message] : []);
@@ -73,21 +74,15 @@ export function filmOf(failure: Failure & { readonly task: Task }): Film {
     verdict: violation.text,
     endsAt,
     servers: circleOf(starts).map((name) => [name, timeOf("start", name), timeOf("kill", name)]),
-    cuts: events.filter((event) => event.kind === "cut").map((
-      { at, ms, servers },
-    ) => [at, at + ms, servers.join(", ")]),
+    cuts: cuts.map(({ at, ms, servers }) => [at, at + ms, servers.join(", ")]),
     lines: clip(linesOf(failure)).map(({ at, text, topic = "" }) => [at, text, topic]),
     messages: clip(messages).map((
-      { from, to, body, sentAt, arrivesAt },
-    ) => [from, to, typeText(body["type"]), sentAt, arrivesAt]),
-    states: clip(states).map((
-      { at, server, state },
-    ) => [
-      at,
-      server,
-      shorten(state.next ?? ""),
-      state.files.map(([name, text]) => `${name} ${quote(text)}`).join(", "),
-    ]),
+      sent,
+    ) => [sent.from, sent.to, typeText(sent.body["type"]), sent.sentAt, sent.arrivesAt]),
+    states: clip(states).map(({ at, server, state }) => {
+      const files = state.files.map(([name, text]) => `${name} ${quote(text)}`);
+      return [at, server, shorten(state.next ?? ""), files.join(", ")];
+    }),
   };
 }
 

@@ -5,6 +5,7 @@
  * must never replace a part of the language, as `json.py` or `Map.java` would. Only a submitted folder is the student's
  * own.
  */
+import { addAbortListener } from "node:events";
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { programs } from "../../runtime/system/processes.ts";
 import { decodeText } from "../../runtime/text.ts";
@@ -193,7 +194,7 @@ async function runTool(command: Command, signal: AbortSignal): Promise<string> {
   const child = new Child(command);
   const kill = () => void child.kill();
   const timer = setTimeout(kill, compileMsMax);
-  signal.addEventListener("abort", kill);
+  using _ = addAbortListener(signal, kill);
   try {
     let stdout = "";
     for (let part; (part = await child.read()) !== undefined;) stdout += part;
@@ -207,7 +208,6 @@ async function runTool(command: Command, signal: AbortSignal): Promise<string> {
     throw new SetupError(`${tool} failed: ${first}`, errors.slice(1, errorLinesMax));
   } finally {
     clearTimeout(timer);
-    signal.removeEventListener("abort", kill);
     await child.close();
   }
 }

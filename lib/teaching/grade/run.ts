@@ -53,19 +53,17 @@ export interface Program {
   stopAll(): Promise<{ readonly hasSurplus: boolean }>;
 }
 
-/**
- * Plays a plan.
- *
- * @param records More events to record after each line. Asking for `states` can change what a server does.
- */
-export async function play(
-  plan: Plan,
-  { program, records }: { program: Program; records?: "notes" | "states" | undefined },
-): Promise<Recording> {
+interface PlayOptions {
+  readonly program: Program;
+  /** More events to record after each line. Asking for `states` can change what a server does. */
+  readonly records?: "notes" | "states" | undefined;
+}
+
+export async function play(plan: Plan, options: PlayOptions): Promise<Recording> {
   try {
-    return await new Run(plan, { program, records }).play();
+    return await new Run(plan, options).play();
   } finally {
-    program.releaseAll();
+    options.program.releaseAll();
   }
 }
 
@@ -90,7 +88,7 @@ interface Link {
 class Run {
   readonly #plan: Plan;
   readonly #program: Program;
-  readonly #records: "notes" | "states" | undefined;
+  readonly #records: PlayOptions["records"];
   readonly #queue = new EventQueue();
   readonly #servers = new Map<string, Server>();
   readonly #links = new Map<string, Link>();
@@ -108,7 +106,7 @@ class Run {
   #cutOff: readonly string[] = [];
   #now = 0;
 
-  constructor(plan: Plan, { program, records }: { program: Program; records: "notes" | "states" | undefined }) {
+  constructor(plan: Plan, { program, records }: PlayOptions) {
     this.#plan = plan;
     this.#program = program;
     this.#records = records;
@@ -309,7 +307,7 @@ class Run {
   }
 
   #transmit(from: string, { to, body, line }: Output & { readonly line: string }): void {
-    const link = this.#link(`${from}${to}`);
+    const link = this.#link(from + to);
     const delay = link.random?.between(delayMs.min, delayMs.max) ?? delayMs.even;
     link.lastArrivesAt = Math.max(this.#now + delay, link.lastArrivesAt);
     const message = { from, to, body, sentAt: this.#now, arrivesAt: link.lastArrivesAt };
@@ -324,12 +322,8 @@ class Run {
 
   #link(name: string): Link {
     const { seed } = this.#plan;
-    let link = this.#links.get(name);
-    if (link === undefined) {
-      const random = seed === undefined ? undefined : new Random(seed).fork(name);
-      this.#links.set(name, link = { random, lastArrivesAt: 0 });
-    }
-    return link;
+    const random = () => seed === undefined ? undefined : new Random(seed).fork(name);
+    return this.#links.getOrInsertComputed(name, () => ({ random: random(), lastArrivesAt: 0 }));
   }
 
   /** Counts a message, and stops servers that flood the network. */

@@ -45,12 +45,11 @@ function repair(steps: readonly Step[]): readonly Step[] {
         const known = earlier.includes(previous) ? previous : earlier.at(-1);
         return [known === undefined ? first : { ...first, previous: known }];
       }
-      case "kill":
-        return started.includes(step.server) ? [step] : [];
       case "cut": {
         const servers = step.servers.filter((server) => started.includes(server));
         return servers.length > 0 && servers.length < started.length ? [{ ...step, servers }] : [];
       }
+      case "kill":
       case "ask":
         return started.includes(step.server) ? [step] : [];
     }

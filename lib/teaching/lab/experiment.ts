@@ -90,7 +90,7 @@ export function readLink(text: string): Moment {
       return [part.slice(0, at), part.slice(at + 1)];
     }),
   );
-  const number = (name: string, { least = 0, most, absent }: Bounds) =>
+  const number = (name: string, { least = 0, most, absent }: { least?: number; most: number; absent: string }) =>
     readNumber(name, fields.get(name) ?? absent, { least, most });
   const bug = fields.get("bug") ?? "";
   if (bug !== "" && findBug(bug) === undefined) {
@@ -111,12 +111,6 @@ export function readLink(text: string): Moment {
   const actions = words.map(readAction).sort((a, b) => a.at - b.at);
   const at = number("at", { most: timeMsMax, absent: "0" });
   return { experiment: { subject, seed, bug, actions }, at };
-}
-
-interface Bounds {
-  readonly least?: number;
-  readonly most: number;
-  readonly absent: string;
 }
 
 function readSeed(fields: ReadonlyMap<string, string>): Subject {

@@ -46,13 +46,19 @@ export const goalSentences: readonly string[] = Object.keys(goals);
 const plurals = [["N copy", "N copies"], ["N server runs", "N servers run"], ["is N ring", "are N rings"]] as const;
 
 const fieldNames = [
-  ...["Lesson", "Start", "Text", "Question", "Right", "Wrong"] as const,
-  ...["Task", "Buttons", "Done when", "Explanation"] as const,
+  "Lesson",
+  "Start",
+  "Text",
+  "Question",
+  "Right",
+  "Wrong",
+  "Task",
+  "Buttons",
+  "Done when",
+  "Explanation",
 ] as const;
 
-const buttons: readonly Control[] = [
-  ...["put", "get", "delete", "kill", "freeze", "links", "part", "mend", "all"] as const,
-];
+const buttons: readonly Control[] = ["put", "get", "delete", "kill", "freeze", "links", "part", "mend", "all"];
 
 /** A file of lessons cannot be read. The message names the line, if one line is the cause. */
 export class LessonFileError extends Error {

@@ -5,13 +5,7 @@ import { bytesToHex } from "@noble/hashes/utils";
 const encoder = new TextEncoder();
 
 /** SHA-256 at once. */
-export function hash(_algorithm: "sha256", data: string | Uint8Array): string;
-export function hash(_algorithm: "sha256", data: string | Uint8Array, encoding: "buffer"): Uint8Array;
-export function hash(
-  _algorithm: "sha256",
-  data: string | Uint8Array,
-  encoding: "hex" | "buffer" = "hex",
-): string | Uint8Array {
+export function hash(_algorithm: "sha256", data: string | Uint8Array, encoding = "hex"): string | Uint8Array {
   const digest = sha256(bytesOf(data));
   return encoding === "hex" ? bytesToHex(digest) : digest;
 }

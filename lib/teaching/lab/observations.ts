@@ -15,9 +15,9 @@ export interface TimedAnswer extends FileAnswer {
 
 /** The answers to requests of one type, from a moment on. */
 export function answersTo(run: Run, type: FileAnswer["type"], since = 0): readonly TimedAnswer[] {
-  return run.answers.map(({ at, server, answer }) => ({ ...answer, server, at: run.sinceBegin(at) })).filter((answer) =>
-    answer.type === type && answer.at >= since
-  );
+  return run.watcher.answers.map(({ at, server, answer }) => ({ ...answer, server, at: run.sinceBegin(at) })).filter((
+    answer,
+  ) => answer.type === type && answer.at >= since);
 }
 
 /** Whether a write is confirmed, or a read has found its file. */
@@ -57,6 +57,6 @@ export function isHeldGone(run: Run, server: Server): boolean {
 
 /** How long after an action on a server another server first listed it as dead; `undefined` if none has. */
 export function noticeMsOf(run: Run, { at, action }: TimedAction): number | undefined {
-  const death = run.deaths.find((each) => each.server === action.server && run.sinceBegin(each.at) >= at);
+  const death = run.watcher.deaths.find((each) => each.server === action.server && run.sinceBegin(each.at) >= at);
   return death && run.sinceBegin(death.at) - at;
 }

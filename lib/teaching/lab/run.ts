@@ -3,7 +3,6 @@
  * result is the same.
  */
 import { isLive, type Member } from "../../ring/membership/member.ts";
-import type { MemberMessage } from "../../ring/message.ts";
 import { Node, type NodeOptions } from "../../ring/node.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 import { ignoring } from "../../runtime/errors.ts";
@@ -18,7 +17,7 @@ import { World } from "../../simulator/world.ts";
 import { findBug } from "./bugs.ts";
 import { perform } from "./action.ts";
 import { actionsMax, type Experiment, type Moment, type TimedAction, timeMsMax } from "./experiment.ts";
-import { type Answered, type Death, type Happening, Watcher } from "./watcher.ts";
+import { Watcher } from "./watcher.ts";
 
 /**
  * How long messages take, in milliseconds: long enough to be seen when time goes slowly, and short enough for every
@@ -62,7 +61,7 @@ export class Run {
   /** Messages that have not arrived, and some that have. */
   travels: Travel[] = [];
   broken: Broken | undefined;
-  readonly #watcher: Watcher;
+  readonly watcher: Watcher;
   readonly #beganAt: number;
   /** The end of a seed of the simulator; infinite for a ring of the user. */
   readonly #endsAt: number;
@@ -73,17 +72,12 @@ export class Run {
     this.actions = actions;
     const planted = findBug(bug);
     const createCore = (options: NodeOptions): Core =>
-      this.#watcher.watch(planted?.createCore(options, () => this.world) ?? new Node(options), options.id);
+      this.watcher.watch(planted?.createCore(options, () => this.world) ?? new Node(options), options.id);
     const onTravel = (travel: Travel) => this.travels.push(travel);
-    this.#watcher = new Watcher(() => this.world, { tellsReads: subject.type === "ring" });
+    this.watcher = new Watcher(() => this.world, { tellsReads: subject.type === "ring" });
     if (subject.type === "seed") {
       const { kind, faults } = subject;
-      const stage = prepare(seed, {
-        ...optionsOf(kind),
-        createCore,
-        onTravel,
-        ...(faults === undefined ? {} : { faults }),
-      });
+      const stage = prepare(seed, { ...optionsOf(kind), createCore, onTravel, ...(faults && { faults }) });
       this.world = stage.world;
       this.#beganAt = 0;
       this.#endsAt = this.#try(() => begin(stage)) ?? 0;
@@ -101,7 +95,7 @@ export class Run {
       });
       this.#beganAt = this.#try(() => form(this.world, subject.servers)) ?? this.world.now;
       this.#endsAt = Infinity;
-      this.#watcher.forget();
+      this.watcher.forget();
       this.travels = [];
     }
     actions.forEach((timed, index) => this.#plan(timed, (index + 1) / (actionsMax + 1)));
@@ -118,44 +112,9 @@ export class Run {
     return { experiment: { ...this.experiment, actions }, at: this.now };
   }
 
-  /** The latest steps. */
-  get steps(): readonly Happening[] {
-    return this.#watcher.steps;
-  }
-
-  /** How many steps there have been. */
-  get stepCount(): number {
-    return this.#watcher.stepCount;
-  }
-
-  /** The events of the journal. */
-  get happenings(): readonly Happening[] {
-    return this.#watcher.happenings;
-  }
-
-  /** The message that arrived last. */
-  get lastMessage(): MemberMessage | undefined {
-    return this.#watcher.lastMessage;
-  }
-
-  /** All answers of servers to clients. */
-  get answers(): readonly Answered[] {
-    return this.#watcher.answers;
-  }
-
-  /** Each time that a server has begun to list another one as dead. */
-  get deaths(): readonly Death[] {
-    return this.#watcher.deaths;
-  }
-
-  /** All members that any server has listed. */
-  get members(): readonly Member[] {
-    return this.#watcher.members;
-  }
-
   /** The next timer of a server, in milliseconds after the start. */
   wakeOf({ disk }: Server): number | undefined {
-    const at = this.#watcher.wakes.get(disk.id);
+    const at = this.watcher.wakes.get(disk.id);
     return at === undefined ? undefined : this.sinceBegin(at);
   }
 
@@ -192,7 +151,7 @@ export class Run {
   #plan({ at, action }: TimedAction, fraction: number): void {
     const { world } = this;
     world.schedule(this.#beganAt + at + fraction - world.now, () => {
-      const slot = this.#watcher.hold();
+      const slot = this.watcher.hold();
       const text = perform(world, action);
       if (text === undefined) return;
       this.actionsDone++;
@@ -200,7 +159,7 @@ export class Run {
       const kind = isWrite ? "write" : action.type === "get" ? "read" : "action";
       // Inserts the action before its immediate consequences, which were noted first.
       const writer = isWrite ? { writer: action.server } : {};
-      this.#watcher.note({ text, tone: "plain", kind, ...writer }, slot);
+      this.watcher.note({ text, tone: "plain", kind, ...writer }, slot);
     });
   }
 
@@ -216,7 +175,7 @@ export class Run {
         (stamp) => this.describeStamp(stamp),
       );
       this.broken = { check, message, at: this.now };
-      this.#watcher.note({ text: `${message}.`, tone: "bad", kind: "action" });
+      this.watcher.note({ text: `${message}.`, tone: "bad", kind: "action" });
       return undefined;
     }
   }

@@ -8,34 +8,39 @@ export function describeChange(members: readonly Member[], previous: readonly Me
   const before = new Map(previous.map((member) => [member.id, member]));
   const names = shortNames(members);
   return members.flatMap((member) => {
-    const sentence = describeMember(member, before.get(member.id), { members, names });
-    return sentence === undefined ? [] : [sentence];
+    const [name = "", last, next] = [member, neighbour(members, member.id, -1), neighbour(members, member.id, 1)]
+      .map((one) => one && names.get(one.id));
+    return describeMember(member, before.get(member.id), { name, last, next }) ?? [];
   });
 }
 
+/** `last` and `next` are the names of its live neighbours, if it has any. */
 function describeMember(
   member: Member,
   before: Member | undefined,
-  { members, names }: { members: readonly Member[]; names: Map<string, string> },
+  { name, last, next }: { name: string; last: string | undefined; next: string | undefined },
 ): Sentence | undefined {
-  const nameOf = (other: Member | undefined) => names.get(other?.id ?? "") ?? "";
-  const name = nameOf(member);
-  const last = neighbour(members, member.id, -1);
-  const next = neighbour(members, member.id, 1);
   if (before === undefined) {
-    return isLive(member) ? describeNewcomer(name, nameOf(last)) : undefined;
+    const place = last === undefined ? "" : ` after ${last}`;
+    const text = `${name} joined the ring${place}, and fetches every file.`;
+    return isLive(member) ? { text, tone: "good" } : undefined;
   }
   const state = stateOf(member);
   if (stateOf(before) === state) return undefined;
+  const closing = last === undefined
+    ? "."
+    : last === next
+    ? `; ${last} is alone now.`
+    : `; ${last} now checks ${next}.`;
   switch (state) {
     case "full":
       return { text: `${name} is full: it accepts no files until it has disk space.`, tone: "bad" };
     case "suspect":
       return { text: `${name} does not answer. The others ask it again.`, tone: "bad" };
     case "dead":
-      return { text: `${name} stopped answering${closing(last, next, nameOf)}`, tone: "bad" };
+      return { text: `${name} stopped answering${closing}`, tone: "bad" };
     case "left":
-      return { text: `${name} left the ring${closing(last, next, nameOf)}`, tone: "plain" };
+      return { text: `${name} left the ring${closing}`, tone: "plain" };
     case "joining": {
       const news = stateOf(before) === "full" ? "has disk space again" : "is back";
       return { text: `${name} ${news}, and fetches what it has missed.`, tone: "good" };
@@ -43,22 +48,6 @@ function describeMember(
     case "alive":
       return { text: describeRecovery(name, stateOf(before)), tone: "good" };
   }
-}
-
-function describeNewcomer(name: string, last: string): Sentence {
-  const place = last === "" ? "" : ` after ${last}`;
-  return { text: `${name} joined the ring${place}, and fetches every file.`, tone: "good" };
-}
-
-/** Names the new neighbours after a server has stopped. */
-function closing(
-  last: Member | undefined,
-  next: Member | undefined,
-  nameOf: (member: Member | undefined) => string,
-): string {
-  if (last === undefined || next === undefined) return ".";
-  if (last.id === next.id) return `; ${nameOf(last)} is alone now.`;
-  return `; ${nameOf(last)} now checks ${nameOf(next)}.`;
 }
 
 function describeRecovery(name: string, before: ReturnType<typeof stateOf>): string {

@@ -21,7 +21,6 @@ const silentMsMax = 5_000;
 
 /** An experiment at some moment. Times are in milliseconds after the start. */
 export class Timeline {
-  #experiment: Experiment;
   #run: Run;
   /** Sorted by time. */
   #snapshots: Run[] = [];
@@ -33,14 +32,13 @@ export class Timeline {
   #story: readonly Happening[];
 
   constructor(experiment: Experiment, at = 0) {
-    this.#experiment = experiment;
     this.#run = new Run(experiment);
-    this.#story = this.#run.happenings;
+    this.#story = this.#run.watcher.happenings;
     this.seek(at);
   }
 
   get experiment(): Experiment {
-    return this.#experiment;
+    return this.#run.experiment;
   }
 
   get run(): Run {
@@ -67,14 +65,14 @@ export class Timeline {
     this.#run.advance(at);
     if (this.now < this.#end) return;
     this.#end = this.now;
-    this.#story = this.#run.happenings;
+    this.#story = this.#run.watcher.happenings;
   }
 
   /** Goes to the next event. */
   stepForward(): void {
-    const before = this.#run.stepCount;
+    const before = this.#run.watcher.stepCount;
     const until = this.now + silentMsMax;
-    while (this.#run.stepCount <= before) {
+    while (this.#run.watcher.stepCount <= before) {
       const { nextAt } = this.#run;
       if (nextAt === undefined || nextAt > until) return this.seek(until);
       this.seek(Math.max(nextAt, this.now));
@@ -83,8 +81,8 @@ export class Timeline {
 
   /** Goes to the moment before the last event. */
   stepBack(): void {
-    const { steps, now } = this.#run;
-    const times = steps.map(({ at }) => Math.ceil(this.#run.sinceBegin(at)));
+    const { watcher, now } = this.#run;
+    const times = watcher.steps.map(({ at }) => Math.ceil(this.#run.sinceBegin(at)));
     const last = times.findLast((at) => at <= now) ?? 0;
     this.seek(times.findLast((at) => at < Math.min(last, now)) ?? Math.min(last, now - 1));
   }
@@ -94,17 +92,16 @@ export class Timeline {
    */
   perform(action: Action): boolean {
     const { now } = this;
-    if (this.#run.isOver || this.#experiment.subject.type === "seed") return false;
-    const actions = this.#experiment.actions.filter(({ at }) => at < now);
+    if (this.#run.isOver || this.experiment.subject.type === "seed") return false;
+    const actions = this.experiment.actions.filter(({ at }) => at < now);
     if (actions.length >= actionsMax) return false;
-    const experiment = { ...this.#experiment, actions: [...actions, { at: now, action }] };
+    const experiment = { ...this.experiment, actions: [...actions, { at: now, action }] };
     const run = new Run(experiment);
     run.advance(now);
     const before = run.actionsDone;
     run.advance(now + 1);
     // `actionsDone` does not count an action that breaks a promise at once.
     if (run.actionsDone === before && run.broken === undefined) return false;
-    this.#experiment = experiment;
     this.#run = run;
     this.#snapshots = [];
     this.#nextSnapshot = undefined;
@@ -120,7 +117,7 @@ export class Timeline {
       const times = Array.from({ length: Math.floor(this.#end / apart) }, (_, at) => (at + 1) * apart);
       const to = times.find((time) => !this.#snapshots.some(({ now }) => now <= time && now > time - apart));
       if (to === undefined) return false;
-      this.#nextSnapshot = { run: new Run(this.#experiment), to: Math.floor(to) };
+      this.#nextSnapshot = { run: new Run(this.experiment), to: Math.floor(to) };
     }
     const { run, to } = this.#nextSnapshot;
     run.advance(Math.min(to, run.now + tendMs));
@@ -140,7 +137,7 @@ export class Timeline {
     if (this.now <= to && (nearest === undefined || nearest.now <= this.now)) return;
     if (nearest !== undefined) this.#snapshots.splice(index, 1);
     this.#keep(this.#run);
-    this.#run = nearest ?? new Run(this.#experiment);
+    this.#run = nearest ?? new Run(this.experiment);
   }
 
   /** Keeps a run as a snapshot. If there are too many, drops the one closest to its predecessor. */

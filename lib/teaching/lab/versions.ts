@@ -35,7 +35,7 @@ export function versionsOf(run: Run): readonly Version[] {
   const item = lastItem(run);
   if (item === undefined) return [];
   const deletions = new Map<Stamp, boolean>();
-  for (const { answer: { type, item: name, stamp, status } } of run.answers) {
+  for (const { answer: { type, item: name, stamp, status } } of run.watcher.answers) {
     const isStored = name === item && type !== "GET" && status < 300;
     if (isStored && stamp !== undefined) deletions.set(stamp, type === "DELETE");
   }

@@ -50,7 +50,7 @@ export function ringsOf(run: Run): readonly string[] {
 /** Shows a run, with one server chosen; `""` for none. */
 export function viewOf(run: Run, chosen: string): View {
   const { servers, network } = run.world;
-  const positions = new Map(run.members.map(({ id, position }) => [id, position]));
+  const positions = new Map(run.watcher.members.map(({ id, position }) => [id, position]));
   const order = (server: Server) => `${positions.get(server.disk.id) ?? "~"} ${server.name}`;
   const sorted = [...servers].sort((a, b) => order(a) < order(b) ? -1 : 1);
   const ways = sorted.flatMap((server) => {
@@ -86,7 +86,7 @@ function serverView(
 ): ServerView {
   const { disk, process, name, address } = server;
   const status = statusOf(run, server);
-  const position = run.members.find(({ id }) => id === disk.id)?.position ?? "";
+  const position = run.watcher.members.find(({ id }) => id === disk.id)?.position ?? "";
   const count = filesOf(server).length;
   const isFull = disk.isFull && server.isUp;
   const record = disk.look(lastItem(run) ?? "");

@@ -2,31 +2,39 @@
  * A student's work: answers, solutions and own experiments. The browser keeps it as JSON, and a link hands it in:
  * `#work=`, then that JSON, compressed with zlib, in base64url.
  */
+import { listOf, objectOf, type Reader, textThat } from "../../protocol/field.ts";
+import { parseFields } from "../../protocol/wire/frame.ts";
+import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { packText, unpackText } from "../grade/link_text.ts";
 import { LinkError, readLink } from "./experiment.ts";
 
+const readText = textThat(() => true, "text");
+
+/** Reads the part of a link after `#`. Throws a {@linkcode LinkError} if it is no link of the lab. */
+const readValidLink: Reader<string> = textThat((text) => readLink(text) !== undefined, "a link");
+
 /** The work on one lesson. */
-export interface LessonWork {
-  readonly title: string;
+export type LessonWork = ReturnType<typeof readLesson>;
+const readLesson = objectOf({
+  title: readText,
   /** All different answers, in the order in which they were first given. */
-  readonly answers: readonly string[];
+  answers: listOf(readText, Infinity),
   /** The link of the solution with the fewest actions; empty while the lesson is not solved. */
-  readonly link: string;
-}
+  link: readValidLink,
+});
 
 /** An experiment of the student's own. */
-export interface NotedExperiment {
-  readonly note: string;
-  readonly link: string;
-}
+export type NotedExperiment = ReturnType<typeof readExperiment>;
+const readExperiment = objectOf({ note: readText, link: readValidLink });
 
-/** All that a student hands in. Links are the part after `#`. */
-export interface Work {
-  readonly name: string;
-  readonly lessons: readonly LessonWork[];
-  readonly experiments: readonly NotedExperiment[];
-}
+/** All that a student hands in. */
+export type Work = ReturnType<typeof readWork>;
+const readWork = objectOf({
+  name: readText,
+  lessons: listOf(readLesson, Infinity),
+  experiments: listOf(readExperiment, Infinity),
+});
 
 /** The work before the first answer. */
 export const noWork: Work = { name: "", lessons: [], experiments: [] };
@@ -68,21 +76,13 @@ export function encodeWork(work: Work): string {
  * @throws {LinkError} if it is damaged, or has a newer format.
  */
 export function decodeWork(json: string): Work {
-  const fields = decodeFields(parseJson(json));
-  const found = fields.get("format");
-  if (typeof found === "number" && found > format) {
+  const fields = parseFields(json);
+  if (typeof fields.format === "number" && fields.format > format) {
     throw new LinkError("It was made by a newer version of the lab");
   }
-  const lessons = decodeList(fields.get("lessons")).map(decodeFields).map((lesson) => ({
-    title: decodeText(lesson.get("title")),
-    answers: decodeList(lesson.get("answers")).map(decodeText),
-    link: decodeLink(lesson.get("link")),
-  }));
-  const experiments = decodeList(fields.get("experiments")).map(decodeFields).map((each) => ({
-    note: decodeText(each.get("note")),
-    link: decodeLink(each.get("link")),
-  }));
-  return { name: decodeText(fields.get("name")), lessons, experiments };
+  const work = ignoring([ProtocolError], () => readWork(fields, "the work"));
+  if (work === undefined) throw damaged();
+  return work;
 }
 
 /** Writes the part after `#` of the link that hands work in. */
@@ -106,33 +106,6 @@ export async function readWorkLink(text: string): Promise<Work> {
     throw new LinkError(`It has more than ${lessonsMax} lessons or ${experimentsMax} experiments`);
   }
   return work;
-}
-
-function parseJson(json: string): unknown {
-  const value: unknown = ignoring([SyntaxError], () => JSON.parse(json));
-  if (value === undefined) throw damaged();
-  return value;
-}
-
-function decodeFields(value: unknown): ReadonlyMap<string, unknown> {
-  if (typeof value !== "object" || value === null) throw damaged();
-  return new Map(Object.entries(value));
-}
-
-function decodeList(value: unknown): readonly unknown[] {
-  if (!Array.isArray(value)) throw damaged();
-  return value;
-}
-
-function decodeText(value: unknown): string {
-  if (typeof value !== "string") throw damaged();
-  return value;
-}
-
-function decodeLink(value: unknown): string {
-  const link = decodeText(value);
-  readLink(link);
-  return link;
 }
 
 function damaged(): LinkError {

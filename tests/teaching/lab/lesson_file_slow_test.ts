@@ -34,7 +34,7 @@ Deno.test({
       steps: [...[action("part", "ABC"), 20_000, action("put", "A", item), 5000], ...[action("put", "E", item), 5000]],
     });
     assertEquals(attempt.phase, "solved");
-    assertEquals(timeline.run.answers.map(({ answer }) => answer.status), [201, 503]);
+    assertEquals(timeline.run.watcher.answers.map(({ answer }) => answer.status), [201, 503]);
     assertStringIncludes(lesson.insight, "can have one. The price: the other");
   },
 });

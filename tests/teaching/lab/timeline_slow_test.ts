@@ -10,7 +10,7 @@ import fc from "../../support/property.ts";
 
 /** The state at the current time of a timeline, for comparison. */
 function stateOf({ run, now }: Timeline) {
-  return [now, run.world.trace.hash, run.stepCount, run.travels.length];
+  return [now, run.world.trace.hash, run.watcher.stepCount, run.travels.length];
 }
 
 Deno.test("a moment has the same state whether it is reached forward, back or by a link", () => {
@@ -33,12 +33,12 @@ Deno.test("stepBack() returns to the state before the last step", () => {
   const timeline = new Timeline(freshRing());
   timeline.seek(2000);
   timeline.stepForward();
-  const texts = timeline.run.steps.map(({ text }) => text);
+  const texts = timeline.run.watcher.steps.map(({ text }) => text);
   timeline.stepForward();
   const state = stateOf(timeline);
-  assert(timeline.run.steps.length > texts.length);
+  assert(timeline.run.watcher.steps.length > texts.length);
   timeline.stepBack();
-  assertEquals(timeline.run.steps.map(({ text }) => text), texts);
+  assertEquals(timeline.run.watcher.steps.map(({ text }) => text), texts);
   timeline.stepForward();
   assertEquals(stateOf(timeline), state);
 });

@@ -1,5 +1,5 @@
 /** The panel of the chosen server, with its actions, or of the chosen message. */
-import { element, find, setText } from "../../../page/shared/element.ts";
+import { button, element, find, setText } from "../../../page/shared/element.ts";
 import { encodeMessage } from "../../../protocol/wire/messages.ts";
 import type { MemberMessage } from "../../../ring/message.ts";
 import type { Server } from "../../../simulator/server.ts";
@@ -7,20 +7,14 @@ import { type Action, action, itemLengthMax } from "../action.ts";
 import { type Control, item } from "../lesson.ts";
 import type { Run } from "../run.ts";
 import { lastItem, versionsOf } from "../versions.ts";
-import { formatTime, writerMark } from "./story.ts";
+import { timeText } from "../../grade/recording.ts";
+import { writerMark } from "./story.ts";
 
 /** The size of the length at the beginning of a message, in bytes. */
 const lengthBytes = 4;
 
 /** Actions whose buttons replace each other. */
-const pairs = {
-  kill: "life",
-  start: "life",
-  stop: "freeze",
-  go: "freeze",
-  fill: "disk",
-  empty: "disk",
-} as Record<string, string | undefined>;
+const pairs: Partial<Record<Action["type"], string>> = { start: "kill", go: "stop", empty: "fill" };
 
 /** How many files of a server are listed. */
 const filesMax = 12;
@@ -69,7 +63,7 @@ export class Chosen {
    */
   showServer(run: Run, server: Server, controls?: readonly Control[]): void {
     const wake = server.isUp ? run.wakeOf(server) : undefined;
-    const due = wake === undefined ? "" : `Its next timer is due at ${formatTime(wake)}.`;
+    const due = wake === undefined ? "" : `Its next timer is due at ${timeText(wake)}.`;
     setText(this.#timer, due);
     const view = this.#read(run, server);
     const versions = versionsOf(run);
@@ -101,10 +95,7 @@ export class Chosen {
 
   #button(label: string, what: Action, attributes: Record<string, string | boolean> = {}): HTMLButtonElement {
     // Buttons that replace each other share a key, so the focus stays.
-    const key = pairs[what.type] ?? what.type;
-    const button = element("button", { type: "button", "data-key": key, ...attributes }, label);
-    button.addEventListener("click", () => this.#onAction(what));
-    return button;
+    return button({ "data-key": pairs[what.type] ?? what.type, ...attributes }, () => this.#onAction(what), label);
   }
 
   /** The button for a control of a lesson; `undefined` if the control is not for a single server. */
@@ -134,22 +125,18 @@ export class Chosen {
   }
 
   #buttons({ name, process, isUp, disk }: Server): HTMLDivElement {
-    const row = element("div", { class: "row" });
-    if (!isUp) row.append(this.#button("Start", action("start", name)));
-    else {
-      row.append(this.#button("Kill", action("kill", name)));
-      if (process?.state === "paused") row.append(this.#button("Unfreeze", action("go", name)));
-      else row.append(this.#button("Freeze", action("stop", name)));
-      row.append(
-        this.#button("Shut down", action("leave", name)),
-        disk.isFull
-          ? this.#button("Free its disk", action("empty", name))
-          : this.#button("Fill its disk", action("fill", name)),
-        this.#button("Clock +2 min", action("clock", name)),
-        this.#button("Add a server after it", action("add", name)),
-      );
-    }
-    return row;
+    if (!isUp) return element("div", { class: "row" }, this.#button("Start", action("start", name)));
+    const offer = (label: string, type: Action["type"]) => this.#button(label, action(type, name));
+    return element(
+      "div",
+      { class: "row" },
+      offer("Kill", "kill"),
+      process?.state === "paused" ? offer("Unfreeze", "go") : offer("Freeze", "stop"),
+      offer("Shut down", "leave"),
+      disk.isFull ? offer("Free its disk", "empty") : offer("Fill its disk", "fill"),
+      offer("Clock +2 min", "clock"),
+      offer("Add a server after it", "add"),
+    );
   }
 
   #files({ name, isUp }: Server): HTMLDivElement {
@@ -162,20 +149,13 @@ export class Chosen {
       spellcheck: "false",
       autocomplete: "off",
     });
-    field.addEventListener("input", () => {
-      this.#item = field.value;
+    field.addEventListener("input", () => this.#item = field.value);
+    const buttons = ([["put", "Put"], ["get", "Get"], ["delete", "Delete"]] as const).map(([type, label]) => {
+      const act = () =>
+        this.#item.trim() === "" ? field.focus() : this.#onAction(action(type, name, this.#item.trim()));
+      return button({ disabled: !isUp, "data-key": type }, act, label);
     });
-    const row = element("div", { class: "row" }, field);
-    for (const [type, label] of ([["put", "Put"], ["get", "Get"], ["delete", "Delete"]] as const)) {
-      const button = element("button", { type: "button", disabled: !isUp, "data-key": type }, label);
-      button.addEventListener("click", () => {
-        const item = this.#item.trim();
-        if (item === "") return field.focus();
-        this.#onAction(action(type, name, item));
-      });
-      row.append(button);
-    }
-    return row;
+    return element("div", { class: "row" }, field, ...buttons);
   }
 
   #linkButtons({ world }: Run, { name, address }: Server): HTMLDivElement {
@@ -201,7 +181,7 @@ function history(run: Run, versions: ReturnType<typeof versionsOf>): (HTMLHeadin
       ...(keepers.length === 0 ? [] : [`kept as an older version on ${keepers.join(", ")}`]),
     ];
     const where = spots.join("; ") || "on no server now";
-    const what = `${deleted ? "deleted" : "written"} at ${writer}, ${formatTime(at)}: ${where}`;
+    const what = `${deleted ? "deleted" : "written"} at ${writer}, ${timeText(at)}: ${where}`;
     return element("li", {}, writerMark(run, writer), " ", what);
   });
   return [
@@ -210,9 +190,7 @@ function history(run: Run, versions: ReturnType<typeof versionsOf>): (HTMLHeadin
   ];
 }
 
-function lists(
-  { members, files, address }: { members: readonly string[]; files: readonly string[]; address: string },
-): (HTMLHeadingElement | HTMLUListElement)[] {
+function lists({ members, files, address }: { members: string[]; files: string[]; address: string }): HTMLElement[] {
   const list = (lines: readonly string[]) => element("ul", {}, ...lines.map((line) => element("li", {}, line)));
   return [
     element("h3", {}, `Its list of servers (its address is ${address})`),

@@ -1,15 +1,15 @@
 /** Shows a film of `ring grade`: the recorded run of a student's servers, forward, back, and step by step. */
 import { decodeFilm, type Film, FilmError, filmPrefix } from "../../grade/film.ts";
-import { element, find, setAttributes, setText } from "../../../page/shared/element.ts";
+import { button, element, find, onClicks, setAttributes, setText } from "../../../page/shared/element.ts";
 import { Picture } from "./picture.ts";
-import { formatTime } from "./story.ts";
+import { timeText } from "../../grade/recording.ts";
 import { type Travel, Travellers } from "./travellers.ts";
 
 /** How far the button "+5 s" goes, in virtual milliseconds. */
-const aheadMs = 5_000;
+export const aheadMs = 5_000;
 
-/** The longest time between two frames that counts, in real milliseconds. */
-const frameMsMax = 100;
+/** The most time that passes between two frames, in milliseconds. So time stands still while the page is hidden. */
+export const frameMsMax = 100;
 
 /**
  * Shows the film in the address, or else the one that `ring grade` has written into the page. Returns whether there is
@@ -48,11 +48,9 @@ class Player {
 
   constructor(film: Film) {
     this.#film = film;
-    this.#travels = film.messages.map(([from, to, item, startsAt, endsAt]) => ({
-      hop: { message: "FORWARD", direction: "sent", from, to, item },
-      startsAt,
-      endsAt,
-    }));
+    this.#travels = film.messages.map(([from, to, item, startsAt, endsAt]) => (
+      { type: "FORWARD", from, to, item, startsAt, endsAt }
+    ));
     this.#entries = film.lines.map((line, index) => this.#makeEntry(line, index));
     this.#setUpPage();
     this.#setUpControls();
@@ -78,15 +76,12 @@ class Player {
   }
 
   #setUpControls(): void {
-    const clicks: Record<string, () => void> = {
+    onClicks({
       play: () => this.#drawnAt === undefined ? this.#play() : this.#pause(),
       back: () => this.#seekLine(this.#count - 2),
       forward: () => this.#seekLine(this.#count),
       ahead: () => this.#seekTime(this.#now + aheadMs),
-    };
-    for (const [id, act] of Object.entries(clicks)) {
-      find(id, HTMLButtonElement).addEventListener("click", act);
-    }
+    });
     find("step", HTMLButtonElement).disabled = true;
     setAttributes(this.#slider, { max: this.#film.endsAt });
     this.#slider.addEventListener("input", () => this.#seekTime(Number(this.#slider.value)));
@@ -94,9 +89,7 @@ class Player {
 
   #makeEntry([at, text, topic]: Film["lines"][number], index: number): HTMLLIElement {
     const words = element(topic === "" ? "b" : "span", {}, text);
-    const button = element("button", { type: "button" }, element("time", {}, formatTime(at)), words);
-    button.addEventListener("click", () => this.#seekLine(index));
-    return element("li", {}, button);
+    return element("li", {}, button({}, () => this.#seekLine(index), element("time", {}, timeText(at)), words));
   }
 
   #play(): void {
@@ -153,7 +146,7 @@ class Player {
     setText(find("centre-title", HTMLElement), isOver ? "Here it breaks" : "");
     setText(find("centre-text", HTMLElement), cut === undefined ? "" : `Cut off: ${cut[2]}`);
     setText(find("step", HTMLButtonElement), lines[this.#count - 1]?.[1] ?? "");
-    setText(find("time", HTMLElement), formatTime(this.#now));
+    setText(find("time", HTMLElement), timeText(this.#now));
     this.#slider.value = `${this.#now}`;
     this.#entries.forEach((entry, index) => entry.classList.toggle("to-come", index >= this.#count));
     this.#scrollJournal();

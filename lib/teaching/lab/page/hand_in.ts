@@ -1,5 +1,5 @@
 /** The dialog in which a student collects experiments, and gets the link that hands all work in. */
-import { element, find, setText } from "../../../page/shared/element.ts";
+import { button, element, find, onClicks, setText } from "../../../page/shared/element.ts";
 import type { Course } from "../course.ts";
 import { type Moment, readLink, writeLink } from "../experiment.ts";
 import {
@@ -13,7 +13,7 @@ import {
 } from "../work.ts";
 import { copy } from "./clipboard.ts";
 import type { Progress } from "./progress.ts";
-import { formatTime } from "./story.ts";
+import { timeText } from "../../grade/recording.ts";
 
 /** The dialog "Hand in". */
 export class HandIn {
@@ -36,7 +36,7 @@ export class HandIn {
       if (key === "Enter" && !isComposing) find("keep", HTMLButtonElement).click();
     });
     this.#link.addEventListener("focus", () => this.#link.select());
-    const clicks: Record<string, () => void> = {
+    onClicks({
       keep: () => this.#keep(),
       "copy-work": () => this.#copy(),
       "close-hand-in": () => this.#dialog.close(),
@@ -46,10 +46,7 @@ export class HandIn {
         this.#dialog.close();
         onForget();
       },
-    };
-    for (const [id, act] of Object.entries(clicks)) {
-      find(id, HTMLButtonElement).addEventListener("click", act);
-    }
+    });
   }
 
   /** @param moment the one that the lab shows */
@@ -91,13 +88,12 @@ export class HandIn {
 
   #entry({ note, link }: NotedExperiment): HTMLLIElement {
     const text = note || describeMoment(readLink(link));
-    const remove = element("button", { type: "button", class: "quiet", "aria-label": `Remove ${text}` }, "Remove");
-    remove.addEventListener("click", () => {
-      const experiments = this.#progress.work.experiments.filter((each) => each.link !== link);
-      this.#change({ experiments });
+    const remove = () => {
+      this.#change({ experiments: this.#progress.work.experiments.filter((each) => each.link !== link) });
       this.#note.focus();
-    });
-    return element("li", {}, element("span", {}, text), remove);
+    };
+    const remover = button({ class: "quiet", "aria-label": `Remove ${text}` }, remove, "Remove");
+    return element("li", {}, element("span", {}, text), remover);
   }
 
   async #showLink(): Promise<void> {
@@ -110,12 +106,12 @@ export class HandIn {
   async #copy(): Promise<void> {
     await this.#showLink();
     this.#link.select();
-    const button = find("copy-work", HTMLButtonElement);
-    await copy(this.#link.value, { button, label: "Copy the link", otherwise: "Copy it by hand" });
+    const copier = find("copy-work", HTMLButtonElement);
+    await copy(this.#link.value, { button: copier, label: "Copy the link", otherwise: "Copy it by hand" });
   }
 }
 
 /** For example `3 actions in 4.00 s`. */
 export function describeMoment({ experiment: { actions }, at }: Moment): string {
-  return `${actions.length} ${actions.length === 1 ? "action" : "actions"} in ${formatTime(at)}`;
+  return `${actions.length} ${actions.length === 1 ? "action" : "actions"} in ${timeText(at)}`;
 }

@@ -1,6 +1,6 @@
 /** The lab: shows an experiment at some moment, with controls for it. */
 import "../../../runtime/older_runtimes.ts"; // first, as other modules use these functions when they load
-import { element, find, setAttributes, setText } from "../../../page/shared/element.ts";
+import { element, find, onClicks, setAttributes, setText } from "../../../page/shared/element.ts";
 import { startTheme } from "../../../page/shared/theme.ts";
 import { confirmStart } from "../../../page/shared/too_old.ts";
 import type { MemberMessage } from "../../../ring/message.ts";
@@ -13,25 +13,21 @@ import type { Lesson } from "../lesson.ts";
 import { decodeLessons, LessonFileError } from "../lesson_file.ts";
 import { promiseOf, promises } from "../promises.ts";
 import type { Run } from "../run.ts";
+import { haveSameFiles, up } from "../observations.ts";
 import { Timeline } from "../timeline.ts";
 import { ringsOf, viewOf } from "../view.ts";
 import { readWorkLink, workPrefix } from "../work.ts";
 import { AddressBar } from "./address_bar.ts";
 import { Chosen } from "./chosen.ts";
 import { copy } from "./clipboard.ts";
-import { openFilm } from "./film.ts";
+import { aheadMs, frameMsMax, openFilm } from "./film.ts";
 import { HandIn } from "./hand_in.ts";
 import { LessonCard } from "./lesson_card.ts";
 import { Progress } from "./progress.ts";
 import { closeReview, showReview } from "./review_page.ts";
 import { Stage } from "./stage.ts";
-import { formatTime, Story } from "./story.ts";
-
-/** How far the button "+5 s" goes, in virtual milliseconds. */
-const aheadMs = 5_000;
-
-/** The most time that passes between two frames, in milliseconds. So time stands still while the page is hidden. */
-const frameMsMax = 100;
+import { timeText } from "../../grade/recording.ts";
+import { Story } from "./story.ts";
 
 /** How long the timeline may work on snapshots between two frames, in milliseconds. */
 const tendMs = 6;
@@ -87,7 +83,7 @@ class Lab {
   }
 
   #listen(): void {
-    const clicks: Record<string, () => void> = {
+    onClicks({
       play: () => this.#isPlaying ? this.#pause() : this.#start(),
       back: () => this.#step(() => this.#timeline.stepBack()),
       forward: () => this.#step(() => this.#timeline.stepForward()),
@@ -107,13 +103,10 @@ class Lab {
         this.#refresh();
       },
       step: () => {
-        const { lastMessage } = this.#timeline.run;
+        const { lastMessage } = this.#timeline.run.watcher;
         if (lastMessage !== undefined) this.#showMessage(lastMessage);
       },
-    };
-    for (const [id, act] of Object.entries(clicks)) {
-      find(id, HTMLButtonElement).addEventListener("click", act);
-    }
+    });
     this.#seekBar.addEventListener("input", () => this.#seek(Number(this.#seekBar.value), { mayWait: true }));
     this.#seekBar.addEventListener("change", () => this.#showAddress());
     this.#bugList.addEventListener("change", () => {
@@ -296,7 +289,7 @@ class Lab {
       !isDone
         ? "This action is not possible now."
         : hasDiscarded
-        ? `You have changed the past: everything after ${formatTime(now)} was discarded.`
+        ? `You have changed the past: everything after ${timeText(now)} was discarded.`
         : "",
     );
     if (isDone && (this.#isWaiting || !this.#shows("time"))) this.#start();
@@ -328,7 +321,7 @@ class Lab {
     }
     this.#drawnAt = now;
     const { run } = this.#timeline;
-    if (run.stepCount !== this.#shownSteps) this.#show();
+    if (run.watcher.stepCount !== this.#shownSteps) this.#show();
     this.#stage.drawTravels(run, run.world.now + this.#clock - this.#timeline.now);
     this.#showTime();
     const until = now + tendMs;
@@ -339,7 +332,7 @@ class Lab {
   #show(): void {
     const timeline = this.#timeline;
     const { run } = timeline;
-    this.#shownSteps = run.stepCount;
+    this.#shownSteps = run.watcher.stepCount;
     // The chosen server may not have been added yet.
     const server = run.world.servers.find(({ name }) => name === this.#server) ?? run.world.servers[0];
     this.#stage.show(viewOf(run, server?.name ?? ""));
@@ -363,26 +356,23 @@ class Lab {
   }
 
   get #awaitsAnswer(): boolean {
-    const { answers, actionsDone } = this.#timeline.run;
-    return answers.length < actionsDone;
+    const { watcher, actionsDone } = this.#timeline.run;
+    return watcher.answers.length < actionsDone;
   }
 
   #showTime(): void {
     const { now, end } = this.#timeline;
-    setAttributes(this.#seekBar, { max: Math.max(end, 1), "aria-valuetext": formatTime(now) });
+    setAttributes(this.#seekBar, { max: Math.max(end, 1), "aria-valuetext": timeText(now) });
     this.#seekBar.value = `${now}`;
-    setText(find("time", HTMLElement), formatTime(now));
+    setText(find("time", HTMLElement), timeText(now));
   }
 
   #showCentre(): void {
     const { run } = this.#timeline;
-    const { servers } = run.world;
-    const running = servers.filter(({ running }) => running !== undefined);
-    const rings = ringsOf(run).length;
-    const title = rings > 1 ? `${rings} rings` : `${running.length} of ${servers.length} run`;
+    const [running, rings] = [up(run).length, ringsOf(run).length];
+    const title = rings > 1 ? `${rings} rings` : `${running} of ${run.world.servers.length} run`;
     setText(find("centre-title", HTMLElement), title);
-    const digests = new Set(running.map(({ disk }) => disk.digest));
-    const text = running.length < 2 ? "" : digests.size === 1 ? "all have the same files" : "not the same files yet";
+    const text = running < 2 ? "" : haveSameFiles(run) ? "all have the same files" : "not the same files yet";
     setText(find("centre-text", HTMLElement), text);
   }
 
@@ -453,7 +443,7 @@ function showGuarantees({ broken, experiment: { bug } }: Run): void {
   const found = broken && promiseOf(broken.check);
   const items = promises.map((promise) => {
     if (broken === undefined || promise !== found) return element("li", {}, promise.text);
-    const what = `${promise.text}. At ${formatTime(broken.at)}: ${broken.message}.`;
+    const what = `${promise.text}. At ${timeText(broken.at)}: ${broken.message}.`;
     return element("li", { class: "broken" }, what);
   });
   find("promises", HTMLElement).replaceChildren(...items);

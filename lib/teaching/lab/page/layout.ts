@@ -3,10 +3,11 @@
  * stopped ones are inside it, between their neighbours. Spots are polar: an angle in radians, clockwise from the top,
  * and a distance from the middle.
  */
-import { clockwise, pointOf } from "../../../page/shared/geometry.ts";
+import { clockwise, pointOf, pointText, round } from "../../../page/shared/geometry.ts";
 import { isLive, type Member } from "../../../status/members.ts";
 
 export type Spot = { angle: number; radius: number; size: number; opacity: number };
+export type Point = { x: number; y: number };
 
 const turn = 2 * Math.PI;
 
@@ -98,23 +99,25 @@ export function shortest(from: number, to: number): number {
 }
 
 /** The control point of a curve across the circle: near the middle, so that the curve never covers the circle. */
-export function bendOf(from: { x: number; y: number }, to: { x: number; y: number }): { x: number; y: number } {
+export function bendOf(from: Point, to: Point): Point {
   return { x: (from.x + to.x) * 0.2, y: (from.y + to.y) * 0.2 };
 }
 
-/** A curve across the circle, from disc to disc. */
-export function chordOf(from: Spot, to: Spot) {
+/** A curve across the circle, from disc to disc. `d` is the data of its SVG path. */
+export function chordOf(from: Spot, to: Spot): { start: Point; bend: Point; end: Point; d: string } {
   const [first, last] = [pointOf(from), pointOf(to)];
   const bend = bendOf(first, last);
-  return { start: towards(first, bend, from.size + 7), bend, end: towards(last, bend, to.size + 7) };
+  const [start, end] = [towards(first, bend, from.size + 7), towards(last, bend, to.size + 7)];
+  return { start, bend, end, d: `M${pointText(start)}Q${pointText(bend)} ${pointText(end)}` };
+}
+
+/** The SVG transform that moves a shape to a point, and turns it by an angle in radians. */
+export function placed(point: Point, angle: number): string {
+  return `translate(${pointText(point)}) rotate(${round(angle * 180 / Math.PI)})`;
 }
 
 /** A point so many pixels from the first one towards the second. */
-function towards(
-  from: { x: number; y: number },
-  to: { x: number; y: number },
-  length: number,
-): { x: number; y: number } {
+function towards(from: Point, to: Point, length: number): Point {
   const share = length / Math.max(length, Math.hypot(to.x - from.x, to.y - from.y));
   return { x: from.x + (to.x - from.x) * share, y: from.y + (to.y - from.y) * share };
 }

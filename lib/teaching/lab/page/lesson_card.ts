@@ -1,5 +1,5 @@
 /** The lesson card: the list of lessons, the text and the question of the open one, and the praise at its end. */
-import { element, find, setAttributes, setText } from "../../../page/shared/element.ts";
+import { button, element, find, setAttributes, setText } from "../../../page/shared/element.ts";
 import { Attempt } from "../attempt.ts";
 import type { Course } from "../course.ts";
 import { type Moment, writeLink } from "../experiment.ts";
@@ -24,7 +24,7 @@ export class LessonCard {
   #task = find("lesson-task", HTMLElement);
   #done = find("done", HTMLElement);
   #next = find("lesson-next", HTMLButtonElement);
-  #question = new QuestionBox((text) => this.#answer(text));
+  #question = find("question", HTMLElement);
   #course;
   #progress;
   #onAnswer;
@@ -138,8 +138,7 @@ export class LessonCard {
    */
   #reveal({ takesFocus }: { takesFocus: boolean }): void {
     const { phase } = this;
-    const box = this.#question.element;
-    const next = phase === "solved" ? this.#done : phase === "experiment" ? this.#task : box;
+    const next = phase === "solved" ? this.#done : phase === "experiment" ? this.#task : this.#question;
     // If the box is higher than the window, its first line counts.
     for (const part of [next, next.firstElementChild]) part?.scrollIntoView({ block: "nearest" });
     if (takesFocus) next.focus({ preventScroll: true });
@@ -150,7 +149,7 @@ export class LessonCard {
     const solution = attempt?.solution;
     setAttributes(find("lesson", HTMLElement), { "data-phase": attempt?.phase ?? false });
     this.#task.hidden = attempt?.phase === "predict";
-    this.#question.show(attempt, this.#failure);
+    this.#showQuestion();
     this.showProgress();
     const [title = "", result = "", insight = ""] = attempt && solution
       ? [this.#praise(attempt.lesson), describeResult(attempt, solution), attempt.lesson.insight]
@@ -161,6 +160,24 @@ export class LessonCard {
     setText(find("lesson-insight", HTMLElement), insight);
     const next = attempt && this.#course.after(attempt.lesson);
     setText(this.#next, `Next: ${next?.title ?? freeWords.title}`);
+  }
+
+  #showQuestion(): void {
+    const attempt = this.#attempt;
+    const isAnswered = attempt?.phase === "experiment" && attempt.answers.length > 0;
+    const isOpen = attempt?.phase === "predict" || attempt?.phase === "observe";
+    this.#question.hidden = !isAnswered && !isOpen;
+    if (attempt === undefined) return;
+    const { lesson, answers, phase } = attempt;
+    setAttributes(this.#question, { class: `question ${phase}` });
+    setText(find("question-lead", HTMLElement), leadOf(attempt, this.#failure));
+    setText(find("question-text", HTMLElement), lesson.question);
+    const buttons = lesson.choices.map(({ text }) =>
+      button({ disabled: answers.includes(text) }, () => this.#answer(text), text)
+    );
+    find("choices", HTMLElement).replaceChildren(
+      ...isOpen ? buttons : [element("p", {}, `You expect: ${answers[0] ?? ""}`)],
+    );
   }
 
   #praise(lesson: Lesson): string {
@@ -183,41 +200,7 @@ function describeResult({ lesson, answers }: Attempt, { experiment }: Moment): s
     : `${yours} We know no shorter one.`;
 }
 
-/** Shows the question of an attempt. */
-class QuestionBox {
-  #box = find("question", HTMLElement);
-  #onAnswer;
-
-  constructor(onAnswer: (text: string) => void) {
-    this.#onAnswer = onAnswer;
-  }
-
-  get element(): HTMLElement {
-    return this.#box;
-  }
-
-  /** @param failure the message of the check that has failed; empty if none has */
-  show(attempt: Attempt | undefined, failure: string): void {
-    const isAnswered = attempt?.phase === "experiment" && attempt.answers.length > 0;
-    const isOpen = attempt?.phase === "predict" || attempt?.phase === "observe";
-    this.#box.hidden = !isAnswered && !isOpen;
-    if (attempt === undefined) return;
-    const { lesson, answers, phase } = attempt;
-    setAttributes(this.#box, { class: `question ${phase}` });
-    setText(find("question-lead", HTMLElement), leadOf(attempt, failure));
-    setText(find("question-text", HTMLElement), lesson.question);
-    const buttons = lesson.choices.map(({ text }) => {
-      const button = element("button", { type: "button", disabled: answers.includes(text) }, text);
-      button.addEventListener("click", () => this.#onAnswer(text));
-      return button;
-    });
-    find("choices", HTMLElement).replaceChildren(
-      ...isOpen ? buttons : [element("p", {}, `You expect: ${answers[0] ?? ""}`)],
-    );
-  }
-}
-
-/** The sentence above the question. */
+/** The sentence above the question. `failure` is the message of the check that has failed; empty if none has. */
 function leadOf({ phase, answers }: Attempt, failure: string): string {
   if (phase === "predict") return "First, what do you expect?";
   if (phase !== "observe") return "";

@@ -3,10 +3,10 @@
  * outside, and stopped ones move inside the circle.
  */
 import { setAttributes, shape } from "../../../page/shared/element.ts";
-import { arcPath, clockwise, pointOf, round } from "../../../page/shared/geometry.ts";
+import { arcPath, clockwise, pointOf } from "../../../page/shared/geometry.ts";
 import { isLive } from "../../../status/members.ts";
 import type { ServerView } from "../view.ts";
-import { chordOf, frameFor, type Spot, spotsOf } from "./layout.ts";
+import { chordOf, frameFor, placed, type Spot, spotsOf } from "./layout.ts";
 import { ServerMark } from "./server_mark.ts";
 
 /** The speed of moving servers, per second: they go two thirds of their way in a fifth of a second. */
@@ -14,6 +14,8 @@ const glideRate = 5;
 
 /** In a circle below this radius, in pixels, the texts in the middle are smaller, to fit between stopped servers. */
 const smallRadius = 150;
+
+const arrowPath = "M-3.5 -4.5L3 0L-3.5 4.5";
 
 /** Draws servers on a circle; `travels` is the spot for messages. */
 export class Picture {
@@ -26,7 +28,7 @@ export class Picture {
   #byId = new Map<string, ServerMark>();
   /** In the order of the circle, from this server on. */
   #views: readonly ServerView[] = [];
-  #ways: ReadonlyMap<string, string> | undefined;
+  #ways: ReadonlyMap<string, string> = new Map();
   #frame = frameFor(640, 560, []);
   #onFrame;
   #isRunning = false;
@@ -71,15 +73,12 @@ export class Picture {
 
   /**
    * @param views in the order of the circle, from this server on
-   * @param ways the successor of each server, if it is not always the next one on the circle
+   * @param ways the successor of each server
    */
-  show(views: readonly ServerView[], ways?: ReadonlyMap<string, string>): void {
+  show(views: readonly ServerView[], ways: ReadonlyMap<string, string>): void {
     this.#views = views;
     this.#ways = ways;
-    for (const view of views) {
-      const mark = this.#byId.get(view.member.id) ?? this.#addMark(view.member.id);
-      mark.show(view);
-    }
+    for (const view of views) (this.#byId.get(view.member.id) ?? this.#addMark(view.member.id)).show(view);
     const shown = new Set(views.map(({ member }) => member.id));
     for (const [id, mark] of this.#byId) if (!shown.has(id)) mark.leave();
     this.#layOut();
@@ -127,7 +126,9 @@ export class Picture {
     let isMoving = false;
     for (const [id, mark] of this.#byId) {
       isMoving = mark.glide(share) || isMoving;
-      if (mark.hasLeft) this.#remove(id, mark);
+      if (!mark.hasLeft) continue;
+      mark.root.remove();
+      this.#byId.delete(id);
     }
     this.#drawArcs();
     isMoving = this.#onFrame(now) || isMoving;
@@ -135,60 +136,32 @@ export class Picture {
     this.#lastTime = now;
   }
 
-  #remove(id: string, mark: ServerMark): void {
-    mark.root.remove();
-    this.#byId.delete(id);
-  }
-
   /** An arc from each live server to the next, and a point in its middle that shows the direction. */
   #drawArcs(): void {
-    const live = this.#live;
-    const ways = this.#ways ?? new Map(live.map(({ id }, index) => [id, live[(index + 1) % live.length]?.id ?? ""]));
-    while (this.#arcs.children.length > ways.size) this.#arcs.lastElementChild?.remove();
-    [...ways].forEach(([id, next], index) => {
-      const from = this.spotOf(id);
-      const to = this.spotOf(next);
-      if (from === undefined || to === undefined) return;
-      if (this.isNext(id, next)) drawArc(this.#arc(index), from, to, live.length === 1);
-      else drawChord(this.#arc(index), from, to);
+    const arcs = [...this.#ways].flatMap(([id, next]) => {
+      const [from, to] = [this.spotOf(id), this.spotOf(next)];
+      if (from === undefined || to === undefined) return [];
+      return this.isNext(id, next) ? arcBetween(from, to, this.#live.length === 1) : chordBetween(from, to);
     });
-  }
-
-  #arc(index: number): Element | SVGGElement {
-    const existing = this.#arcs.children[index];
-    if (existing !== undefined) return existing;
-    const arc = shape("g", {}, shape("path", { class: "arc" }), shape("path", { class: "arrow" }));
-    this.#arcs.append(arc);
-    return arc;
+    this.#arcs.replaceChildren(...arcs);
   }
 }
 
-function drawArc(arc: Element, from: Spot, to: Spot, isAlone: boolean): void {
-  const [line, arrow] = arc.children;
+function arcBetween(from: Spot, to: Spot, isAlone: boolean): SVGGElement {
   const radius = (from.radius + to.radius) / 2;
   const room = (from.size + 7) / radius;
   const whole = isAlone ? 2 * Math.PI : clockwise(from.angle, to.angle);
   const length = whole - 2 * room;
-  if (line === undefined || arrow === undefined) return;
-  setAttributes(line, { d: length > 0 ? arcPath(radius, from.angle + room, length) : "" });
-  const middle = from.angle + whole / 2;
-  const point = pointOf({ angle: middle, radius });
-  setAttributes(arrow, {
-    d: length > 0.12 ? "M-3.5 -4.5L3 0L-3.5 4.5" : "",
-    transform: `translate(${round(point.x)} ${round(point.y)}) rotate(${round(middle * 180 / Math.PI)})`,
-  });
+  const angle = from.angle + whole / 2;
+  const line = shape("path", { class: "arc", d: length > 0 ? arcPath(radius, from.angle + room, length) : "" });
+  const transform = placed(pointOf({ angle, radius }), angle);
+  return shape("g", {}, line, shape("path", { class: "arrow", d: length > 0.12 ? arrowPath : "", transform }));
 }
 
-/** Draws the line to a successor that is not the next server on the circle: a curve across the circle. */
-function drawChord(arc: Element, from: Spot, to: Spot): void {
-  const [line, arrow] = arc.children;
-  if (line === undefined || arrow === undefined) return;
-  const { start, bend, end } = chordOf(from, to);
-  setAttributes(line, {
-    d: `M${round(start.x)} ${round(start.y)}Q${round(bend.x)} ${round(bend.y)} ${round(end.x)} ${round(end.y)}`,
-  });
-  const degrees = round(Math.atan2(end.y - start.y, end.x - start.x) * 180 / Math.PI);
-  const x = round((start.x + 2 * bend.x + end.x) / 4);
-  const y = round((start.y + 2 * bend.y + end.y) / 4);
-  setAttributes(arrow, { d: "M-3.5 -4.5L3 0L-3.5 4.5", transform: `translate(${x} ${y}) rotate(${degrees})` });
+/** The line to a successor that is not the next server on the circle: a curve across the circle. */
+function chordBetween(from: Spot, to: Spot): SVGGElement {
+  const { start, bend, end, d } = chordOf(from, to);
+  const middle = { x: (start.x + 2 * bend.x + end.x) / 4, y: (start.y + 2 * bend.y + end.y) / 4 };
+  const transform = placed(middle, Math.atan2(end.y - start.y, end.x - start.x));
+  return shape("g", {}, shape("path", { class: "arc", d }), shape("path", { class: "arrow", d: arrowPath, transform }));
 }

@@ -59,13 +59,8 @@ function showExperiments(experiments: Work["experiments"]): void {
 }
 
 function row(label: string, firstAnswer: string | undefined, verdict: readonly (Node | string)[]): HTMLTableRowElement {
-  return element(
-    "tr",
-    {},
-    element("th", { scope: "row" }, label),
-    element("td", {}, firstAnswer ?? ""),
-    element("td", {}, ...verdict),
-  );
+  const head = element("th", { scope: "row" }, label);
+  return element("tr", {}, head, element("td", {}, firstAnswer), element("td", {}, ...verdict));
 }
 
 function describeVerdict({ actionsMin }: Lesson, verdict: Verdict): (Node | string)[] {

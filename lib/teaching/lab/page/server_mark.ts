@@ -21,7 +21,8 @@ export class ServerMark {
   #halo = shape("circle", { class: "halo" });
   #disc = shape("circle", { class: "disc" });
   #name = shape("text", { class: "short-name", "text-anchor": "middle", dy: "0.35em" });
-  #badge = shape("g", { class: "badge" }, shape("circle", { r: 8 }), shape("path", { d: "" }));
+  #sign = shape("path", { d: "" });
+  #badge = shape("g", { class: "badge" }, shape("circle", { r: 8 }), this.#sign);
   #writer = shape("text", { "text-anchor": "middle", dy: "0.36em" });
   /** Outside the link, and hidden from screen readers: the label of the link already names the writer. */
   #version = shape("g", { "aria-hidden": "true" }, shape("circle", { r: 9 }), this.#writer);
@@ -145,9 +146,7 @@ export class ServerMark {
   #showBadge(equality: Equality): void {
     const isKnown = equality === "equal" || equality === "differs";
     setAttributes(this.#badge, { class: isKnown ? `badge ${equality}` : "badge none" });
-    const [, sign] = this.#badge.children;
-    if (sign === undefined) return;
-    setAttributes(sign, {
+    setAttributes(this.#sign, {
       d: equality === "equal" ? "M-3.4 0.2L-1 2.7L3.5 -2.5" : "M-3.4 -1.5H3.4M-3.4 1.7H3.4M2 -4L-2 4",
     });
   }

@@ -1,5 +1,6 @@
 /** The story: events as sentences, and as marks above the time slider. */
-import { element, find, setAttributes, setText, shape } from "../../../page/shared/element.ts";
+import { button, element, find, setAttributes, setText, shape } from "../../../page/shared/element.ts";
+import { timeText } from "../../grade/recording.ts";
 import type { Run } from "../run.ts";
 import type { Timeline } from "../timeline.ts";
 import { colourOf } from "../versions.ts";
@@ -24,7 +25,7 @@ export class Story {
 
   show(timeline: Timeline): void {
     const { run, story, now } = timeline;
-    const last = run.steps.at(-1);
+    const last = run.watcher.steps.at(-1);
     setText(this.#step, last?.text ?? "Nothing has happened yet.");
     setAttributes(this.#step, { class: last?.tone === "bad" ? "quiet bad" : "quiet" });
     this.#showMarks(timeline, story);
@@ -43,16 +44,11 @@ export class Story {
 
   #entry({ run, now }: Timeline, { at, text, tone, writer }: Happening): HTMLLIElement {
     const when = run.sinceBegin(at);
-    const time = element("time", {}, formatTime(when));
-    const button = element(
-      "button",
-      { type: "button", "data-entry": `${at}` },
-      time,
-      ...(writer === undefined ? [] : [writerMark(run, writer)]),
-      element("span", {}, text),
-    );
-    button.addEventListener("click", () => this.#onSeek(Math.ceil(when)));
-    return element("li", { class: `${tone}${when > now ? " to-come" : ""}` }, button);
+    const time = element("time", {}, timeText(when));
+    const seek = () => this.#onSeek(Math.ceil(when));
+    const mark = writer !== undefined && writerMark(run, writer);
+    const entry = button({ "data-entry": `${at}` }, seek, time, mark, element("span", {}, text));
+    return element("li", { class: `${tone}${when > now ? " to-come" : ""}` }, entry);
   }
 
   #showMarks({ run, end }: Timeline, kept: readonly Happening[]): void {
@@ -72,9 +68,4 @@ export class Story {
 export function writerMark(run: Run, writer: string): HTMLElement {
   const look = `written by-${colourOf(run, writer)}`;
   return element("b", { class: look, "aria-hidden": "true" }, writer);
-}
-
-/** For example `3.25 s`. */
-export function formatTime(ms: number): string {
-  return `${(ms / 1000).toFixed(2)} s`;
 }

@@ -3,12 +3,24 @@
  */
 import { setAttributes, shape } from "../../../page/shared/element.ts";
 import { arcPath, clockwise, pointOf, round } from "../../../page/shared/geometry.ts";
-import type { Travel as Hopping } from "../../../page/shared/travel.ts";
-import { bendOf, type Spot } from "./layout.ts";
+import type { MemberMessage } from "../../../ring/message.ts";
+import { bendOf, placed, type Point, type Spot } from "./layout.ts";
 import type { Picture } from "./picture.ts";
 
-/** With who wrote the file that it is about. */
-export type Travel = Hopping & { hop: { writer?: string; colour?: string } };
+/** A message between the servers with the IDs `from` and `to`. Times are virtual milliseconds. */
+export interface Travel {
+  readonly type: MemberMessage["type"];
+  readonly from: string;
+  readonly to: string;
+  readonly startsAt: number;
+  readonly endsAt: number;
+  /** Absent in a film. */
+  readonly message?: MemberMessage;
+  /** Its label, and the server that wrote the file that it is about. */
+  readonly item: string | undefined;
+  readonly writer?: string | undefined;
+  readonly colour?: string | undefined;
+}
 
 /** The most messages that are drawn at a time. */
 const travellersMax = 80;
@@ -32,7 +44,8 @@ const reasons = { CHECK: "checked", FORWARD: "stored", UPDATE: "listed", PAGE: "
 /** Draws messages. */
 export class Travellers {
   #picture;
-  #all: { travel: Travel; root: SVGGElement | undefined }[] = [];
+  /** The messages, each with its element as soon as it is drawn. */
+  #all = new Map<Travel, SVGGElement | undefined>();
 
   constructor(picture: Picture) {
     this.#picture = picture;
@@ -40,45 +53,35 @@ export class Travellers {
 
   /** Replaces the messages. */
   set(travels: readonly Travel[]): void {
-    const known = new Map(this.#all.map((traveller) => [traveller.travel, traveller]));
-    this.#all = travels.slice(0, travellersMax).map((travel) => {
-      const traveller = known.get(travel) ?? { travel, root: undefined };
-      known.delete(travel);
-      return traveller;
-    });
-    for (const { root } of known.values()) root?.remove();
+    const before = this.#all;
+    this.#all = new Map(travels.slice(0, travellersMax).map((travel) => [travel, before.get(travel)]));
+    for (const [travel, root] of before) if (!this.#all.has(travel)) root?.remove();
   }
 
   /** The message that an element of the picture belongs to, if any. */
   travelAt(element: Element): Travel | undefined {
-    return this.#all.find(({ root }) => root?.contains(element))?.travel;
+    return [...this.#all].find(([, root]) => root?.contains(element))?.[0];
   }
 
-  /** Draws all messages at this time; returns whether there are any. */
-  draw(now: number): boolean {
-    this.#all = this.#all.filter((traveller) => {
-      const { travel } = traveller;
-      if (now < travel.startsAt) return true;
-      if (now >= travel.endsAt) {
-        this.#arrive(travel);
-        traveller.root?.remove();
-        return false;
+  /** Draws all messages at this time. */
+  draw(now: number): void {
+    for (const [travel, root] of this.#all) {
+      const { type, to, startsAt, endsAt } = travel;
+      if (now < startsAt) continue;
+      if (now < endsAt) {
+        this.#move(root ?? this.#show(travel), travel, (now - startsAt) / (endsAt - startsAt));
+        continue;
       }
-      traveller.root ??= this.#show(travel);
-      this.#move(traveller.root, travel, (now - travel.startsAt) / (travel.endsAt - travel.startsAt));
-      return true;
-    });
-    return this.#all.length > 0;
+      const reason = reasons[type as keyof typeof reasons];
+      if (reason !== undefined) this.#picture.pulse(to, reason);
+      root?.remove();
+      this.#all.delete(travel);
+    }
   }
 
-  #arrive({ hop }: Travel): void {
-    const reason = reasons[hop.message as keyof typeof reasons];
-    if (reason !== undefined) this.#picture.pulse(hop.to, reason);
-  }
-
-  #show({ hop }: Travel): SVGGElement {
-    const kind = hop.message.toLowerCase();
-    const { item, writer, colour } = hop;
+  #show(travel: Travel): SVGGElement {
+    const { type, from, item, writer, colour } = travel;
+    const kind = type.toLowerCase();
     const look = `traveller ${kind}${colour === undefined ? "" : ` by-${colour}`}`;
     const root = shape("g", { class: look }, shape("path", { class: "tail" }));
     root.append(
@@ -86,37 +89,33 @@ export class Travellers {
         ? shape("rect", { class: "head", x: -5, y: -5, width: 10, height: 10, rx: 1.5 })
         : shape("circle", { class: "head", r: kind === "check" ? 4 : writer === undefined ? 6.5 : 8 }),
     );
-    const isNamed = item !== undefined && !this.#all.some((other) => isNamedFrom(other, hop.from));
-    if (isNamed) {
+    // The names on two messages from one server would overlap.
+    const isTaken = [...this.#all].some(([other, root]) => other.from === from && root?.querySelector(".name"));
+    if (item !== undefined && !isTaken) {
       root.append(shape("text", { class: "name", "text-anchor": "middle" }, shorten(item)));
     }
     if (writer !== undefined) {
       root.append(shape("text", { class: "writer", "text-anchor": "middle", dy: "0.36em" }, writer));
     }
     this.#picture.travels.append(root);
+    this.#all.set(travel, root);
     return root;
   }
 
   /** @param share of the way that it has gone */
-  #move(root: SVGGElement, { hop }: Travel, share: number): void {
-    const from = this.#picture.spotOf(hop.from);
-    const to = this.#picture.spotOf(hop.to);
+  #move(root: SVGGElement, travel: Travel, share: number): void {
+    const [from, to] = [this.#picture.spotOf(travel.from), this.#picture.spotOf(travel.to)];
     setAttributes(root, { display: from === undefined || to === undefined ? "none" : false });
     if (from === undefined || to === undefined) return;
-    if (this.#picture.isStill) return flash(root, { from, to, radius: this.#picture.radius });
+    const { radius, isStill } = this.#picture;
+    if (isStill) return flash(root, { from, to, radius });
     const eased = share < 0.5 ? 2 * share * share : 1 - 2 * (1 - share) ** 2;
-    const isOnCircle = this.#picture.isNext(hop.from, hop.to);
-    if (isOnCircle) moveAlong(root, { from, to, radius: this.#picture.radius, share: eased });
+    if (this.#picture.isNext(travel.from, travel.to)) moveAlong(root, { from, to, radius, share: eased });
     else moveAcross(root, { from: pointOf(from), to: pointOf(to), share: eased });
     // Fades the name out near a server, where it would cover the disc.
     const name = root.querySelector(".name");
     if (name) setAttributes(name, { opacity: round(Math.min(1, Math.min(share, 1 - share) * 7)) });
   }
-}
-
-/** Whether this is a message from the given server that already shows the name of its file. Two names would overlap. */
-function isNamedFrom({ travel, root }: { travel: Travel; root: SVGGElement | undefined }, id: string): boolean {
-  return travel.hop.from === id && root?.querySelector(".name") != null;
 }
 
 function moveAlong(
@@ -131,10 +130,7 @@ function moveAlong(
   setAttributes(tailOf(root), { d: tail > 0.01 ? arcPath(radius, angle - tail, tail) : "" });
 }
 
-function moveAcross(
-  root: SVGGElement,
-  { from, to, share }: { from: { x: number; y: number }; to: { x: number; y: number }; share: number },
-): void {
+function moveAcross(root: SVGGElement, { from, to, share }: { from: Point; to: Point; share: number }): void {
   const bend = bendOf(from, to);
   const rest = 1 - share;
   const x = rest * rest * from.x + 2 * rest * share * bend.x + share * share * to.x;
@@ -156,8 +152,7 @@ function spot(root: SVGGElement, where: { angle: number; radius: number }): void
   const name = root.querySelector(".name");
   const writer = root.querySelector(".writer");
   if (head === undefined) return;
-  const degrees = round(where.angle * 180 / Math.PI + 45);
-  setAttributes(head, { transform: `translate(${round(x)} ${round(y)}) rotate(${degrees})` });
+  setAttributes(head, { transform: placed({ x, y }, where.angle + Math.PI / 4) });
   if (writer !== null) setAttributes(writer, { x: round(x), y: round(y) });
   if (name !== null) placeName(name, where);
 }
