@@ -3,7 +3,6 @@ import { commandTime } from "../protocol/records/command_id.ts";
 import type { ClientAnswer, ClientRequest, LoggedCommand, PlanAnswer, PlannedStep } from "../protocol/requests.ts";
 import { logNamesMax } from "../protocol/wire/history_messages.ts";
 import type { FileRecord } from "../ring/file_record.ts";
-import type { Stamp } from "../ring/stamp.ts";
 import { refusal } from "./answer.ts";
 import { assertFewEnough } from "./files_limit.ts";
 import type { Pipeline } from "./pipeline.ts";
@@ -47,21 +46,18 @@ export async function* readLog(
   { limit = Infinity }: { readonly limit?: number } = {},
 ): AsyncGenerator<LoggedCommand, void, void> {
   const seen = new Set<string>();
-  let before: Stamp | undefined;
-  do {
-    const answer = await pipeline.expect({
-      type: "LOG",
-      ...(limit === Infinity ? {} : { limit: limit - seen.size }),
-      ...(before === undefined ? {} : { before }),
-    });
-    for (const command of answer.commands) {
+  const pages = pagesOf((before) =>
+    pipeline.expect({ type: "LOG", ...(limit < Infinity && { limit: limit - seen.size }), ...(before && { before }) })
+  );
+  for await (const { commands } of pages) {
+    for (const command of commands) {
       // A long command may be on several pages. Only its first entry is returned.
       const key = command.id || `${command.until}`;
       if (!seen.has(key) && seen.size < limit) yield command;
       seen.add(key);
     }
-    before = answer.next;
-  } while (before !== undefined && seen.size < limit);
+    if (seen.size >= limit) return;
+  }
 }
 
 /** See `RingClient.versions`. */
@@ -69,12 +65,8 @@ export async function* readVersions(
   pipeline: Pipeline,
   query: { readonly item: string; readonly earlier?: true; readonly anywhere?: true },
 ): AsyncGenerator<FileRecord, void, void> {
-  let before: Stamp | undefined;
-  do {
-    const answer = await pipeline.expect({ type: "VERSIONS", ...query, ...(before === undefined ? {} : { before }) });
-    yield* answer.records;
-    before = answer.next;
-  } while (before !== undefined);
+  const pages = pagesOf((before) => pipeline.expect({ type: "VERSIONS", ...query, ...(before && { before }) }));
+  for await (const { records } of pages) yield* records;
 }
 
 /** See `RingClient.plan`. */
@@ -143,4 +135,15 @@ function joinWrites(newer: LoggedCommand, older: LoggedCommand): LoggedCommand {
     deleted: newer.deleted + older.deleted,
     names: [...older.names, ...newer.names].slice(0, logNamesMax),
   };
+}
+
+/** Asks for one page after the other, until one names no next page. */
+export async function* pagesOf<Page extends { readonly next?: string }>(
+  ask: (after: string) => Promise<Page>,
+): AsyncGenerator<Page, void, void> {
+  for (let after: string | undefined = ""; after !== undefined;) {
+    const page: Page = await ask(after);
+    yield page;
+    after = page.next;
+  }
 }

@@ -16,9 +16,8 @@ import { ConnectionError, type FrameConnection } from "../protocol/wire/connecti
 import { decodeAnswer, decodeIncoming, encodeRequest } from "../protocol/wire/messages.ts";
 import { ProtocolError } from "../protocol/wire/protocol_error.ts";
 import { type Address, localAddressOf } from "../ring/address.ts";
-import { describe, refusal } from "./answer.ts";
+import { describe, reasonOf, refusal } from "./answer.ts";
 import { answerMsMax, isSlow } from "./limit.ts";
-import { reasonOf } from "./reason.ts";
 import { RingError } from "./ring_error.ts";
 import { SentBody } from "./sent_body.ts";
 

@@ -82,6 +82,16 @@ export function unlessFailed<Answer>(asked: Promise<Answer>): Promise<Answer | u
   return asked.catch((error) => error instanceof RingError ? undefined : Promise.reject(error));
 }
 
+/** The answer to a request; `undefined` after an error of one of these kinds. */
+export function unlessKind<Answer>(
+  kinds: readonly RingErrorKind[],
+  asked: Promise<Answer>,
+): Promise<Answer | undefined> {
+  return asked.catch((error) =>
+    error instanceof RingError && kinds.includes(error.kind) ? undefined : Promise.reject(error)
+  );
+}
+
 /** The kinds of errors, by their HTTP status. Any other status of 400 or above is `failed`. */
 export const kindsByStatus: Readonly<Record<number, RingErrorKind>> = {
   403: "forbidden",

@@ -3,10 +3,11 @@ import { createHash } from "node:crypto";
 
 /** One body, which can be sent once. */
 export class SentBody {
+  /** The error of the source, if it has failed. */
+  failure: { readonly error: unknown } | undefined;
   readonly #source: AsyncIterable<Uint8Array>;
   readonly #hash = createHash("sha256");
   #taken = 0;
-  #failure: { readonly error: unknown } | undefined;
 
   /** `source` has to have `size` bytes; otherwise the upload fails. */
   constructor(readonly size: number, source: AsyncIterable<Uint8Array>) {
@@ -19,11 +20,6 @@ export class SentBody {
   /** Whether all bytes have been passed to the connection. Before that, no server can have stored the file. */
   get complete(): boolean {
     return this.#taken === this.size;
-  }
-
-  /** The error of the source, if it has failed. */
-  get failure(): { readonly error: unknown } | undefined {
-    return this.#failure;
   }
 
   /** The SHA-256 of all bytes, in hexadecimal digits. Call this once, at the end. */
@@ -45,7 +41,7 @@ export class SentBody {
       if (this.complete) return;
       throw new RangeError(`it has only ${this.#taken} of ${this.size} bytes`);
     } catch (error) {
-      this.#failure = { error };
+      this.failure = { error };
       throw error;
     }
   }

@@ -3,7 +3,7 @@
  */
 import type { RingClient } from "../client/client.ts";
 import type { Remote } from "../client/remote.ts";
-import { RingError } from "../client/ring_error.ts";
+import { isUnanswered, RingError } from "../client/ring_error.ts";
 
 /** How many connections in a row may end without progress. */
 const fruitlessMax = 3;
@@ -37,9 +37,7 @@ export class Breaks implements Disposable {
    * Opens the next connection, perhaps to another server. Throws `error` if that is no break, or the transfer is stuck.
    */
   async reconnect(error: unknown): Promise<void> {
-    const isBreak = error instanceof RingError && this.client.closed &&
-      (error.kind === "unavailable" || error.kind === "unknown");
-    if (!isBreak) throw error;
+    if (!isUnanswered(error) || !this.client.closed) throw error;
     // An unknown outcome stays unknown until a server has been asked.
     const isOpen = this.last?.kind === "unknown" && this.#fruitless > 0;
     const last = this.last = isOpen ? this.last ?? error : error;

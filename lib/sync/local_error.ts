@@ -66,6 +66,11 @@ export function ifThere<Result>(action: () => Result): Result | undefined {
   return ignoring([Deno.errors.NotFound, Deno.errors.NotADirectory], action);
 }
 
+/** The result of `action`; `undefined` after an error of the operating system, or a {@linkcode LocalError}. */
+export function unlessRefused<Result>(action: () => Result): Result | undefined {
+  return ignoring([LocalError], () => attempt("use a file", action));
+}
+
 /** Whether the operating system lets `action` succeed, for callers that can do without it. */
 export function succeeds(action: () => unknown): boolean {
   return ignoring([Error], () => [action()]) !== undefined;

@@ -1,4 +1,8 @@
 /**
+ * `receiveSmall` is a shortcut for many small files, with few requests. `receive` gets the rest, and reports errors.
+ */
+
+/**
  * Downloads files, for `ring get`, `ring backup` and `ring mirror`.
  *
  * 1. It requests several files ahead over one connection, so that a distant server does not cost a round trip for each.
@@ -11,7 +15,7 @@ import type { Download, GetOptions, RingClient } from "../client/client.ts";
 import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
 import { PatchError } from "../protocol/pieces.ts";
-import { inlineBytesMax } from "../ring/file_record.ts";
+import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../ring/file_record.ts";
 import { removePart, writePart, writeSmallPart } from "./folder/part_files.ts";
 import { removeIfExists } from "./folder/write_file.ts";
 import { type Bases, contentOf, prepareBases } from "./receive_pieces.ts";
@@ -38,6 +42,12 @@ const syncedBytesMin = 1024 * 1024;
  * How many bytes are written at a time. With encryption, 16 KiB arrive at a time, and each write needs another thread.
  */
 const writtenBytes = 1024 * 1024;
+
+/** Fewer small files are not worth another connection. */
+const smallFilesMin = 64;
+
+/** How many requests for small files are under way, so that a distant server does not cost a round trip for each. */
+const requestsAtOnce = 8;
 
 /** Sends the request for a file. */
 type Request<File> = (client: RingClient, file: File, options?: GetOptions) => Promise<Download>;
@@ -184,4 +194,56 @@ async function* joined(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
     }
   }
   yield buffer.subarray(0, filled);
+}
+
+interface ListedContent {
+  readonly sha256: string;
+  readonly size: number;
+}
+
+/** Yields those of the small files that the server can send, each with the content that has its hash. */
+export async function* receiveSmall<File extends ListedContent>(
+  remote: Remote,
+  files: readonly File[],
+): AsyncGenerator<{ readonly file: File; readonly bytes: Uint8Array }, void, void> {
+  const small = files.filter(({ size }) => size <= inlineBytesMax);
+  if (small.length < smallFilesMin) return;
+  const client = await remote.connect();
+  try {
+    // A key may not send BODIES.
+    if (client.secret?.user !== undefined) return;
+    const requests = groupsOf(small).map((group) => {
+      const asked = client.getBodies(group);
+      // Avoids an unhandled rejection before its turn.
+      asked.catch(() => {});
+      return { group, asked };
+    });
+    const waiting = Array.from({ length: requestsAtOnce }, () => requests.next().value);
+    for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
+      const bodies = await next.asked;
+      waiting.push(requests.next().value);
+      for (const file of next.group) {
+        const bytes = bodies.get(file.sha256);
+        if (bytes !== undefined) yield { file, bytes };
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof RingError)) throw error;
+  } finally {
+    client.close();
+  }
+}
+
+/** Divides files into groups that fit into one answer. */
+function* groupsOf<File extends ListedContent>(files: readonly File[]): Generator<readonly File[], undefined, void> {
+  let [group, bytes]: [File[], number] = [[], 0];
+  for (const file of files) {
+    if (group.length === packedFilesMax || bytes + file.size > packedBytesMax) {
+      yield group;
+      [group, bytes] = [[], 0];
+    }
+    group.push(file);
+    bytes += file.size;
+  }
+  yield group;
 }

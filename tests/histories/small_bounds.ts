@@ -102,8 +102,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "sync/folder/excluded_files.ts": { requestsMax: 2 },
   "sync/folder/known_hashes.ts": { filesMax: 3, foldersMax: 2 },
   "sync/folder/read_file.ts": { keptBytesMax: 1500 },
-  "sync/receive.ts": { pipelinedMax: 3, pipelinedMin: 1 },
-  "sync/receive_small.ts": { filesMin: 2, requestsAtOnce: 2 },
+  "sync/receive.ts": { pipelinedMax: 3, pipelinedMin: 1, smallFilesMin: 2, requestsAtOnce: 2 },
   "sync/send/packs.ts": { packsMax: 2 },
 
   // The mirror

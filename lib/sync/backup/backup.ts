@@ -6,8 +6,7 @@
  * - The next backup gets only files whose SHA-256 has changed. If the list does not tell what a local file has, as
  *   after an interrupted backup, the file is read.
  * - A file that the server lacks stays, unless it was deleted (`next_files.ts`).
- * - `guards.ts` checks the folder, `comparison.ts` finds what it has, `downloads.ts` gets the rest, and
- *   `backup_folder.ts` makes that durable.
+ * - `guards.ts` checks the folder, `backup_folder.ts` finds what it has, and `downloads.ts` gets the rest.
  * - With `--keep`, each backup has a folder of its own (`kept_backups.ts`). Without it, a mass overwrite leaves the
  *   replaced files for a month (`replaced_files.ts`).
  *
@@ -27,11 +26,10 @@ import { exists, removeIfExists } from "../folder/write_file.ts";
 import { attemptAsync } from "../local_error.ts";
 import type { Report } from "../report.ts";
 import { shellWord } from "../words.ts";
-import { BackupFolder, type BackupTally } from "./backup_folder.ts";
+import { BackupFolder, type BackupTally, findWanted, followMoves, keepFile, outdated } from "./backup_folder.ts";
 import { type BackedFile, readBackupList, readHeading, readOrder } from "./backup_list.ts";
 import { protectKept } from "./backup_readers.ts";
 import { placeFiles } from "./backup_records.ts";
-import { findWanted, followMoves, keepFile, outdated } from "./comparison.ts";
 import { syncPaths } from "./disk_syncs.ts";
 import { Downloads } from "./downloads.ts";
 import {
@@ -44,17 +42,21 @@ import {
   type Succession,
 } from "./guards.ts";
 import {
+  backupsToDelete,
   beginBackup,
   closeFolder,
+  findHeld,
   finishBackup,
   listBackups,
   nextBackupIn,
   nextOrder,
+  readRotation,
   removeFolder,
+  type RetentionFlags,
+  type Rotation,
 } from "./kept_backups.ts";
 import { findNextFiles, type NextFiles } from "./next_files.ts";
 import { expireReplaced, findMassOverwrite, keepReplaced } from "./replaced_files.ts";
-import { backupsToDelete, findHeld, readRotation, type RetentionFlags, type Rotation } from "./retention.ts";
 
 /** How often the ring is listed while others delete or move files. */
 const listingsMax = 3;

@@ -18,7 +18,7 @@
  *
  * `lines` shows whether the list was cut off: its last lines say which folders are private. Kept backups are sorted by
  * `order`, or else by `made`. `servers` tells one ring from another. `retention` and `held` decide which
- * kept backups stay (`retention.ts`). A stored list may have none of these, and no `stamp`.
+ * kept backups stay (`kept_backups.ts`). A stored list may have none of these, and no `stamp`.
  */
 import { join } from "node:path";
 import {
@@ -182,15 +182,10 @@ export function readOrder(folder: string): number | undefined {
 async function* linesOf(files: readonly BackedFile[], { order, ...facts }: Heading): AsyncGenerator<Uint8Array> {
   const encoder = new TextEncoder();
   const first = { ringbackup: formatVersion, made: new Date(), order, lines: files.length, ...facts, about };
-  let lines = [JSON.stringify(first)];
-  for (const file of files) {
-    if (lines.length === linesAtOnce) {
-      yield encoder.encode(`${lines.join("\n")}\n`);
-      lines = [];
-    }
-    lines.push(lineOf(file));
+  yield encoder.encode(`${JSON.stringify(first)}\n`);
+  for (let start = 0; start < files.length; start += linesAtOnce) {
+    yield encoder.encode(`${files.slice(start, start + linesAtOnce).map(lineOf).join("\n")}\n`);
   }
-  yield encoder.encode(`${lines.join("\n")}\n`);
 }
 
 function lineOf(file: BackedFile): string {

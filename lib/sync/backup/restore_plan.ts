@@ -1,3 +1,5 @@
+/** Each SQLite database is restored with the logs that it had, as any other log would corrupt it. */
+
 /** Chooses the files of a backup that a restore has to upload, and checks them. */
 import { dirname, join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
@@ -5,7 +7,14 @@ import { RingError } from "../../client/ring_error.ts";
 import { internalNames, placeOf, subjectOf } from "../../protocol/internal_files/names.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { foldersOf, isHeadersFile, quotePath, quoteText } from "../../protocol/records/name.ts";
-import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
+import {
+  databaseOf,
+  databaseStart,
+  isLog,
+  logsOf,
+  pageBytesMin,
+  startsLikeDatabase,
+} from "../../protocol/records/sqlite_files.ts";
 import type { Replaceable } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { LocalFailure } from "../folder/local_files.ts";
@@ -15,11 +24,9 @@ import { areInBucket } from "../places.ts";
 import type { Report } from "../report.ts";
 import { findEarlierFolder, findRecord } from "../ring_files.ts";
 import { shellWord } from "../words.ts";
-import { findDatabases } from "./backup_databases.ts";
 import { type BackedFile, readBackupList, stampOf } from "./backup_list.ts";
 import { backedFile, listRecords } from "./backup_records.ts";
-import { listBackups } from "./kept_backups.ts";
-import { findHeld, heldText } from "./retention.ts";
+import { findHeld, heldText, listBackups } from "./kept_backups.ts";
 
 /** A part of a backup to bring back. */
 interface Chosen {
@@ -221,4 +228,47 @@ async function damageOf(path: string, { name, sha256, isPending }: BackedFile): 
   } catch (error) {
     return localFailure(error, `read ${quotePath(path)}`);
   }
+}
+
+/**
+ * The names of those files that are databases, and have a log among `names`. An encrypted or damaged database has other
+ * first bytes: its size and its write-ahead log identify it.
+ */
+function findDatabases(
+  files: readonly BackedFile[],
+  { folder, names }: { readonly folder: string; readonly names: readonly string[] },
+): ReadonlySet<string> {
+  const logs = new Set(names.filter(isLog));
+  const logged = new Set(logs.values().map(databaseOf));
+  const found = files.filter(({ name }) => logged.has(name)).filter(({ name, path, size }) =>
+    (logs.has(`${name}-wal`) && size > 0 && size % pageBytesMin === 0) || mayBeDatabase(join(folder, path))
+  );
+  return new Set(found.map(({ name }) => name));
+}
+
+function mayBeDatabase(path: string): boolean {
+  try {
+    using file = Deno.openSync(path);
+    const start = new Uint8Array(databaseStart.length / 2);
+    file.readSync(start);
+    return startsLikeDatabase(start);
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    // The check of the backup reports this file. Its logs have to stay out with it.
+    return true;
+  }
+}
+
+/** Leaves out some files, and with each part of a database the other parts. */
+export function leaveOut(
+  { files, databases }: { readonly files: readonly BackedFile[]; readonly databases: ReadonlySet<string> },
+  isLeft: (file: BackedFile) => boolean,
+): readonly BackedFile[] {
+  const left = new Set(files.filter(isLeft).map(({ name }) => unitOf(name, databases)));
+  return files.filter(({ name }) => !left.has(unitOf(name, databases)));
+}
+
+/** For a log of one of these databases, the name of the database; any other name as it is. */
+export function unitOf(name: string, databases: ReadonlySet<string>): string {
+  return databases.has(databaseOf(name)) ? databaseOf(name) : name;
 }

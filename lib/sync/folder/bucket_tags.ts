@@ -7,10 +7,9 @@
  * again.
  */
 import { dirname } from "node:path";
-import { logger } from "../../runtime/log.ts";
 import { userFolder } from "../../runtime/system/files.ts";
-
-const log = logger("client");
+import { ifFound } from "../../storage/system/data_directory.ts";
+import { withCache } from "./known_hashes.ts";
 
 /** The size at which the older half of the lines is dropped, in bytes: enough for more than 100,000 files. */
 const cacheBytesMax = 16 * 1024 * 1024;
@@ -38,32 +37,21 @@ export class BucketTags {
     return hash === tag || (this.#lines ??= new Set(this.#read())).has(`${hash} ${tag}`);
   }
 
-  #read(): readonly string[] {
-    if (this.#path === undefined) return [];
-    try {
-      const text = Deno.readTextFileSync(this.#path);
+  #read(): readonly string[] | undefined {
+    return withCache(this.#path, (path) => {
+      const text = ifFound(() => Deno.readTextFileSync(path)) ?? "";
       if (text.length <= cacheBytesMax) return text.split("\n");
       const newer = text.slice(text.indexOf("\n", text.length / 2) + 1);
-      Deno.writeTextFileSync(this.#path, newer);
+      Deno.writeTextFileSync(path, newer);
       return newer.split("\n");
-    } catch (error) {
-      if (!(error instanceof Deno.errors.NotFound)) this.#giveUp(error);
-      return [];
-    }
+    });
   }
 
   #add(line: string): void {
     this.#lines?.add(line);
-    if (this.#path === undefined) return;
-    try {
-      Deno.mkdirSync(dirname(this.#path), { recursive: true, mode: 0o700 });
-      Deno.writeTextFileSync(this.#path, `${line}\n`, { append: true, mode: 0o600 });
-    } catch (error) {
-      this.#giveUp(error);
-    }
-  }
-
-  #giveUp(error: unknown): void {
-    log.debug(() => `Cannot use the cache ${this.#path}: ${error}`);
+    withCache(this.#path, (path) => {
+      Deno.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+      Deno.writeTextFileSync(path, `${line}\n`, { append: true, mode: 0o600 });
+    });
   }
 }

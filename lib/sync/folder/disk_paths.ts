@@ -1,3 +1,5 @@
+/** A disk may also have another spelling for a name: `ü` can be one character, or `u` and an accent. */
+
 /**
  * Paths on a local disk for the files of a ring. Most have their names as paths. A disk cannot hold all names, so some
  * files get another path:
@@ -14,10 +16,11 @@
 import { hash } from "node:crypto";
 import { join } from "node:path";
 import { foldersOf, isLongerThan } from "../../protocol/records/name.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { system } from "../../runtime/system/system.ts";
 import { withoutReserved } from "../../runtime/system/windows.ts";
-import { localFailure } from "../local_error.ts";
+import { attemptAsync, succeeds } from "../local_error.ts";
 
 /** How a disk treats names. */
 export interface DiskRules {
@@ -43,29 +46,17 @@ export function systemRules(): DiskRules {
 /** Finds out how the disk with this folder treats names. */
 export async function findDiskRules(folder: string): Promise<DiskRules> {
   const [odd = "", plain = ""] = [".ring-Aa?.part", ".ring-Aa.part"];
-  const isStrict = systemRules().isStrict || !await canWrite(join(folder, odd));
+  // Other errors, such as a full disk, are reported when the next file is written.
+  const isStrict = systemRules().isStrict || !succeeds(() => Deno.writeTextFileSync(join(folder, odd), ""));
   const name = isStrict ? plain : odd;
-  try {
+  return await attemptAsync(`write in ${JSON.stringify(folder)}`, async () => {
     await Deno.writeTextFile(join(folder, name), "");
     try {
-      const other = ifFound(() => Deno.lstatSync(join(folder, name.toLowerCase())));
-      return { isStrict, foldsCase: other !== undefined };
+      return { isStrict, foldsCase: ifFound(() => Deno.lstatSync(join(folder, name.toLowerCase()))) !== undefined };
     } finally {
       await Deno.remove(join(folder, name));
     }
-  } catch (error) {
-    throw localFailure(error, `write in ${JSON.stringify(folder)}`);
-  }
-}
-
-async function canWrite(path: string): Promise<boolean> {
-  try {
-    await Deno.writeTextFile(path, "");
-    return true;
-  } catch {
-    // Other errors, such as a full disk, are reported when the next file is written.
-    return false;
-  }
+  });
 }
 
 /** Gives each file a path that the disk can hold. `taken` are paths that no file may have. */
@@ -110,4 +101,33 @@ function withDigits(path: string, name: string): string {
   const bytesMax = partBytesMax - digitsLength - 1 - ending.length;
   while (isLongerThan(stem, bytesMax) || !stem.isWellFormed()) stem = stem.slice(0, -1);
   return `${start}${stem}~${hash("sha256", name, "hex").slice(0, digitsLength)}${ending}`;
+}
+
+/** The spellings in one local folder. It reads each folder in there at most once. */
+export class DiskSpellings {
+  readonly #root: string;
+  /** The entries of each folder that exist only in another form than the composed one, by that form. */
+  readonly #folders = new Map<string, ReadonlyMap<string, string>>();
+
+  constructor(root: string) {
+    this.#root = root;
+  }
+
+  /** A path below the root, with each part that exists spelled as on the disk. */
+  of(path: string): string {
+    return path.split("/").reduce((folder, part, index) => {
+      const hasOneForm = part.normalize("NFD") === part.normalize();
+      const others = hasOneForm ? undefined : this.#folders.getOrInsertComputed(folder, () => this.#read(folder));
+      return (index === 0 ? "" : `${folder}/`) + (others?.get(part.normalize()) ?? part);
+    }, "");
+  }
+
+  #read(folder: string): ReadonlyMap<string, string> {
+    // The write reports a folder that cannot be used.
+    const entries = ignoring([Error], () => Array.from(Deno.readDirSync(join(this.#root, folder)))) ?? [];
+    const names = new Set(entries.map(({ name }) => name));
+    return new Map(
+      names.values().filter((name) => !names.has(name.normalize())).map((name) => [name.normalize(), name]),
+    );
+  }
 }

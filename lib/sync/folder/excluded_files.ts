@@ -3,6 +3,7 @@
  * are left out when a whole folder is uploaded.
  */
 import { basename } from "node:path";
+import pMap from "p-map";
 import type { RingClient } from "../../client/client.ts";
 import type { Audience } from "../../protocol/audiences.ts";
 import { confidentialIn } from "../../protocol/records/confidential.ts";
@@ -128,13 +129,8 @@ const requestsMax = 64;
 
 /** Finds the excluded files that the ring already has. */
 export async function findPublished(client: RingClient, excluded: readonly ExcludedFile[]): Promise<string[]> {
-  const published: string[][] = [];
-  const queue = sortByReason(excluded);
-  while (queue.length > 0) {
-    const answers = queue.splice(0, requestsMax).map(({ name }) => findNames(client, name));
-    published.push((await Promise.all(answers)).flat());
-  }
-  return published.flat();
+  const found = await pMap(sortByReason(excluded), ({ name }) => findNames(client, name), { concurrency: requestsMax });
+  return found.flat();
 }
 
 /** The file of this name in the ring, or all files in the folder. */

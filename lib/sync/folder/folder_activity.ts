@@ -1,7 +1,7 @@
 /** Finds out from events which files of a folder are still being written. */
 import { basename, dirname } from "node:path";
 import { system } from "../../runtime/system/system.ts";
-import type { FolderEvent } from "./folder_events.ts";
+import type { FolderEvent } from "./watches.ts";
 import { infoOf } from "./folder_survey.ts";
 
 /**

@@ -19,7 +19,7 @@ import { refuseWithoutPrompt } from "../../runtime/permissions.ts";
 import { system } from "../../runtime/system/system.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { FolderActivity, isJustWritten } from "./folder_activity.ts";
-import type { FolderEvent } from "./folder_events.ts";
+import type { FolderEvent } from "./watches.ts";
 import { infoOf } from "./folder_survey.ts";
 import { pathsUpTo, WatchedTree, type WatchedTreeOptions } from "./watched_tree.ts";
 

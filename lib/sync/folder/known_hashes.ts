@@ -43,7 +43,7 @@ export class KnownHashes {
   ) {
     this.#path = cache && `${cache}/ring/known-hashes/${hash("sha256", resolve(folder), "hex")}`;
     this.#now = now;
-    this.#withCache((path) => {
+    withCache(this.#path, (path) => {
       for (const line of Deno.readTextFileSync(path).split("\n").slice(0, -1)) {
         const end = line.lastIndexOf(" ");
         this.#last.set(line.slice(0, end), line.slice(end + 1));
@@ -96,7 +96,7 @@ export class KnownHashes {
   /** Writes the hashes that this sync has used or noted, and forgets all others. */
   save(): void {
     if (!this.#hasNew) return;
-    this.#withCache((path) => {
+    withCache(this.#path, (path) => {
       Deno.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
       const lines = [...this.#found].map(([identity, sha256]) => `${identity} ${sha256}\n`);
       // Another sync of the folder must not read a mixture of two versions.
@@ -105,14 +105,6 @@ export class KnownHashes {
       Deno.renameSync(unfinished, path);
       if (this.#last.size === 0) removeOldest(dirname(path));
     });
-  }
-
-  #withCache(use: (path: string) => void): void {
-    try {
-      if (this.#path) use(this.#path);
-    } catch (error) {
-      log.debug(() => `Cannot use the cache ${this.#path}: ${error}`);
-    }
   }
 }
 
@@ -134,4 +126,14 @@ function isSettled({ ctime, ino }: Deno.FileInfo, now: number): boolean {
 /** The identity of a file with its present content: any write changes it. */
 function identityOf({ dev, ino, size, mtime, ctime }: Deno.FileInfo): string {
   return `${dev} ${ino} ${size} ${mtime?.getTime()} ${ctime?.getTime()}`;
+}
+
+/** Uses a file of the user's cache. Returns `undefined` if there is no cache, or if that fails. */
+export function withCache<Result>(path: string | undefined, use: (path: string) => Result): Result | undefined {
+  try {
+    return path ? use(path) : undefined;
+  } catch (error) {
+    log.debug(() => `Cannot use the cache ${path}: ${error}`);
+    return undefined;
+  }
 }

@@ -15,7 +15,7 @@ import { ignoring } from "../../runtime/errors.ts";
 import { writeAll, writeAllSync } from "../../runtime/write_all.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { assertSyncUnsupported } from "../../runtime/system/files.ts";
-import { interruptedExitCode, LocalError, localFailure } from "../local_error.ts";
+import { interruptedExitCode, localFailure, unlessRefused } from "../local_error.ts";
 import { partModeFor, usualMode } from "./owner_only.ts";
 import { exists, findTarget, removeIfExists } from "./write_file.ts";
 
@@ -86,14 +86,12 @@ function tryLock(file: Deno.FsFile): boolean {
 /** Moves the part of a download that was killed to `kept`, unless a larger one is there. */
 export function recoverPart(kept: string): void {
   const growing = growingPathOf(kept);
-  try {
+  // Writing the file reports an error of the disk, if it matters.
+  unlessRefused(() => {
     if (!exists(growing)) return;
     using file = Deno.openSync(growing, { write: true });
     if (tryLock(file)) removePart(growing, kept);
-  } catch (error) {
-    // Writing the file reports an error of the disk, if it matters.
-    if (!(localFailure(error, "use a part") instanceof LocalError)) throw error;
-  }
+  });
 }
 
 /**
@@ -171,20 +169,12 @@ async function replaceFile(
   using _ = removeAtInterrupt(() => temporary, () => kept);
   try {
     await writePart(temporary, { body, kept, mode: partModeFor(path, { isOwnerOnly }) });
-    if (modified !== undefined) trySetDate(temporary, modified);
+    // Some network disks refuse dates. The file is still worth saving.
+    if (modified !== undefined) unlessRefused(() => Deno.utimeSync(temporary, new Date(), new Date(modified)));
     placePart(temporary, path);
     if (kept !== undefined) removeIfExists(kept);
   } catch (error) {
     removePart(temporary, error instanceof RingError ? kept : undefined);
     throw localFailure(error, `write ${quotePath(path)}`);
-  }
-}
-
-function trySetDate(path: string, modified: number): void {
-  try {
-    Deno.utimeSync(path, new Date(), new Date(modified));
-  } catch (error) {
-    // Some network disks refuse dates. The file is still worth saving.
-    if (!(localFailure(error, "set a date") instanceof LocalError)) throw error;
   }
 }

@@ -18,6 +18,7 @@
  */
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { foldersAbove, isWithin, nameError, quotePath, quoteText } from "../../protocol/records/name.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { isInvalidText } from "../../runtime/text.ts";
 import { LeftPasswords } from "../backup/backup_readers.ts";
 import { LocalError } from "../local_error.ts";
@@ -36,6 +37,9 @@ const originStart = "# They come from ";
 
 /** The origin of a list for several downloads, which is no folder. */
 const several = "several places";
+
+/** The errors if a path is missing, or is closed to the user. */
+const unreadable = [Deno.errors.NotFound, Deno.errors.PermissionDenied];
 
 /** A list as it was read. */
 export interface PrivateList {
@@ -143,13 +147,8 @@ function lineOf(place: string): string {
 }
 
 async function readList(path: string): Promise<PrivateList> {
-  try {
-    await Deno.lstat(path);
-  } catch (error) {
-    // A folder above this one may be closed to the user.
-    if (isUnreadable(error)) return { places: [] };
-    throw error;
-  }
+  // A folder above this one may be closed to the user.
+  if (ignoring(unreadable, () => Deno.lstatSync(path)) === undefined) return { places: [] };
   const text = await readTextFile(path, "private list");
   if (isInvalidText(text)) {
     throw new LocalError(`Cannot read the private list in ${quotePath(path)}: save it as UTF-8`);
@@ -229,27 +228,15 @@ class LineReader {
 
   #entriesOf(folder: string): ReadonlyMap<string, readonly Deno.DirEntry[]> {
     return this.#entries.getOrInsertComputed(folder, () => {
-      try {
-        const path = join(this.#folder, folder);
-        // A deploy follows links to folders.
-        const entries = Array.from(
-          Deno.readDirSync(path),
-          (entry) => ({ ...entry, isDirectory: leadsToFolder(join(path, entry.name), entry) }),
-        );
-        return Map.groupBy(entries, ({ name }) => looseName(name));
-      } catch (error) {
-        // Nothing is uploaded from such a folder.
-        if (isUnreadable(error)) return new Map();
-        throw error;
-      }
+      const path = join(this.#folder, folder);
+      // Nothing is uploaded from a folder that cannot be read. A deploy follows links to folders.
+      const entries = (ignoring(unreadable, () => [...Deno.readDirSync(path)]) ?? [])
+        .map((entry) => ({ ...entry, isDirectory: leadsToFolder(join(path, entry.name), entry) }));
+      return Map.groupBy(entries, ({ name }) => looseName(name));
     });
   }
 }
 
 function looseName(name: string): string {
   return name.normalize().trim().toLowerCase();
-}
-
-function isUnreadable(error: unknown): boolean {
-  return error instanceof Deno.errors.NotFound || error instanceof Deno.errors.PermissionDenied;
 }

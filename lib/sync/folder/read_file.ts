@@ -6,9 +6,10 @@ import { partBytesOf } from "../../protocol/internal_files/mount.ts";
 import type { ReadRange } from "../../protocol/pieces.ts";
 import type { ByteRange } from "../../protocol/requests.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
+import { ignoring } from "../../runtime/errors.ts";
 import { decodeText } from "../../runtime/text.ts";
 import { writeAll } from "../../runtime/write_all.ts";
-import { LocalError, localFailure } from "../local_error.ts";
+import { attemptAsync, LocalError } from "../local_error.ts";
 import { type OpenedFile, SteadyFile } from "./steady_file.ts";
 
 /** How much of stdin is kept in memory, in bytes. More goes to a temporary file. */
@@ -67,14 +68,10 @@ export interface SmallContent extends Pick<UploadSource, "modified"> {
  * file is too large: then `openFile` knows why.
  */
 export function readSmallFile(path: string): SmallContent | undefined {
-  try {
+  return ignoring([Error], () => {
     const info = Deno.statSync(path);
-    if (!info.isFile || info.size > inlineBytesMax) return undefined;
-    return smallContentOf(Deno.readFileSync(path), info);
-  } catch (error) {
-    if (error instanceof Error) return undefined;
-    throw error;
-  }
+    return info.isFile && info.size <= inlineBytesMax ? smallContentOf(Deno.readFileSync(path), info) : undefined;
+  });
 }
 
 /** Adds its date to the bytes of a file; `undefined` if the file is too large for a pack. */
@@ -97,12 +94,7 @@ export async function openStdin(): Promise<UploadSource> {
   try {
     await Deno.remove(path);
     await writeAll(file, start);
-    const buffer = new Uint8Array(chunkBytes);
-    for (;;) {
-      const count = await Deno.stdin.read(buffer);
-      if (count === null) break;
-      await writeAll(file, buffer.subarray(0, count));
-    }
+    for await (const chunk of chunksOf(Deno.stdin, chunkBytes)) await writeAll(file, chunk);
     const { size, read } = await fileSource(file, { path, info: await file.stat() });
     // The file stays open until the process ends, as a second server may get it.
     const body = { [Symbol.asyncIterator]: () => read({ start: 0, end: size })[Symbol.asyncIterator]() };
@@ -121,10 +113,7 @@ export async function hashFile(path: string, size = Infinity): Promise<string> {
   if (size <= hashedBytes) return hash("sha256", Deno.readFileSync(path), "hex");
   using file = await Deno.open(path);
   const sha256 = createHash("sha256");
-  const buffer = new Uint8Array(hashedBytes);
-  for (let count = await file.read(buffer); count !== null; count = await file.read(buffer)) {
-    sha256.update(buffer.subarray(0, count));
-  }
+  for await (const chunk of chunksOf(file, hashedBytes)) sha256.update(chunk);
   return sha256.digest("hex");
 }
 
@@ -171,10 +160,7 @@ export class BucketHash {
 export async function hashForBucket(path: string, size: number): Promise<string> {
   using file = await Deno.open(path);
   const md5 = new BucketHash(size);
-  const buffer = new Uint8Array(hashedBytes);
-  for (let count = await file.read(buffer); count !== null; count = await file.read(buffer)) {
-    md5.update(buffer.subarray(0, count));
-  }
+  for await (const chunk of chunksOf(file, hashedBytes)) md5.update(chunk);
   return md5.digest();
 }
 
@@ -186,14 +172,12 @@ export async function hashForBucket(path: string, size: number): Promise<string>
  */
 export async function readTextFile(path: string, what: string): Promise<string> {
   const action = `read the ${what} in ${JSON.stringify(path)}`;
-  try {
+  const bytes = await attemptAsync(action, async () => {
     using file = await Deno.open(path);
-    const bytes = await readUpTo(file, textBytesMax + 1);
-    if (bytes.length <= textBytesMax) return decodeText(bytes);
-  } catch (cause) {
-    throw localFailure(cause, action);
-  }
-  throw new LocalError(`Cannot ${action}: it is too large`);
+    return await readUpTo(file, textBytesMax + 1);
+  });
+  if (bytes.length > textBytesMax) throw new LocalError(`Cannot ${action}: it is too large`);
+  return decodeText(bytes);
 }
 
 /**
@@ -204,11 +188,9 @@ export async function readTextFile(path: string, what: string): Promise<string> 
  */
 export async function* readLines(path: string): AsyncGenerator<string, void, void> {
   using file = await Deno.open(path);
-  const buffer = new Uint8Array(chunkBytes);
   let decoder: TextDecoder | undefined;
   let rest = "";
-  for (let count = await file.read(buffer); count !== null; count = await file.read(buffer)) {
-    const bytes = buffer.subarray(0, count);
+  for await (const bytes of chunksOf(file, chunkBytes)) {
     decoder ??= new TextDecoder(getBOMEncoding(bytes) ?? "utf-8", { fatal: true });
     const lines = (rest + decoder.decode(bytes, { stream: true })).split(/\r\n?|\n/);
     rest = lines.pop() ?? "";
@@ -224,11 +206,14 @@ async function fileSource(file: Deno.FsFile, opened: OpenedFile): Promise<Upload
   return { size, body: read({ start: 0, end: size }), read, [Symbol.dispose]: () => file.close() };
 }
 
+/** Reads a file to its end. All chunks use the same buffer. */
+async function* chunksOf(file: Pick<Deno.FsFile, "read">, bytesMax: number): AsyncGenerator<Uint8Array, void, void> {
+  const buffer = new Uint8Array(bytesMax);
+  for (let count; (count = await file.read(buffer)) !== null;) yield buffer.subarray(0, count);
+}
+
 /** Reads a stream to its end, or until there are `bytesMax` bytes. */
-async function readUpTo(
-  stream: { read(buffer: Uint8Array): Promise<number | null> },
-  bytesMax: number,
-): Promise<Uint8Array> {
+async function readUpTo(stream: Pick<Deno.FsFile, "read">, bytesMax: number): Promise<Uint8Array> {
   const buffer = new Uint8Array(bytesMax);
   let filled = 0;
   while (filled < bytesMax) {

@@ -27,7 +27,7 @@ import { decodeText, isInvalidText } from "../../runtime/text.ts";
 import { ifFound, isDataDirectory } from "../../storage/system/data_directory.ts";
 import { backupListName } from "../backup/backup_list.ts";
 import { LocalError, repairAdvice } from "../local_error.ts";
-import { ignoreFileName } from "./excluded_files.ts";
+import { ignoreFileName, readConfidential } from "./excluded_files.ts";
 import { privateListName } from "./private_list.ts";
 import { readTextFile } from "./read_file.ts";
 
@@ -145,10 +145,7 @@ export class Selection {
   /** Why a file is left out because of its content, which is the result of `readConfidential`. */
   reasonForContent(
     name: string,
-    { confidential, bytes = new Uint8Array() }: {
-      readonly confidential?: string | undefined;
-      readonly bytes?: Uint8Array;
-    },
+    { confidential, bytes = new Uint8Array() }: ReturnType<typeof readConfidential>,
   ): ExclusionReason | undefined {
     if (!this.#isPrivate(name)) return confidential === undefined || this.isWanted(name) ? undefined : "key";
     if (hasRingSecret(bytes, this.#options)) return "ringSecret";

@@ -10,7 +10,7 @@ import { type Clock, systemClock } from "../../runtime/clock.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { LocalError } from "../local_error.ts";
 import { ignoreFileName } from "./excluded_files.ts";
-import type { FolderEvent, WatchFs } from "./folder_events.ts";
+import type { FolderEvent, WatchFs } from "./watches.ts";
 import { infoOf } from "./folder_survey.ts";
 import { watchInThread } from "./watcher_thread.ts";
 import { FolderWatcher } from "./folder_watcher.ts";

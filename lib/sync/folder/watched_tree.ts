@@ -10,9 +10,8 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { system } from "../../runtime/system/system.ts";
-import type { FolderEvent, WatchFs } from "./folder_events.ts";
+import { type Depth, type FolderEvent, Watches, type WatchFs } from "./watches.ts";
 import { infoOf, isHarmless, listFolders, type SurveyedFolder, surveyFolder } from "./folder_survey.ts";
-import { type Depth, Watches } from "./watches.ts";
 
 /** Up to this number of folders, each has a watch of its own. */
 export const singleWatchesMax = 256;
@@ -102,7 +101,7 @@ export class WatchedTree implements Disposable {
 
   /** Watches a folder that has begun to take part. Returns the outermost folder of its path that was left out. */
   include(path: string): string | undefined {
-    const outermost = this.#pathsUpFrom(path).find((path) => this.#leftOut.has(path));
+    const outermost = pathsUpTo(this.#root, path).find((path) => this.#leftOut.has(path));
     if (outermost !== undefined) this.#queue(this.#renewed, outermost);
     return outermost;
   }
@@ -162,13 +161,13 @@ export class WatchedTree implements Disposable {
     if (watches === undefined || renewed.size === 0) return;
     // Each change takes as long as there are watches, and `watchAll` is due anyway.
     if (watches.depths.size > this.#watchesMax) return;
-    const isRenewed = (path: string) => this.#pathsUpFrom(path).some((path) => renewed.has(path));
+    const isRenewed = (path: string) => pathsUpTo(this.#root, path).some((path) => renewed.has(path));
     watches.release(watches.depths.keys().filter(isRenewed).toArray());
     for (const path of this.#leftOut) if (isRenewed(path)) this.#leftOut.delete(path);
     const depths = new Map<string, Depth>();
     for (const path of renewed) {
       if (isRenewed(dirname(path)) || infoOf(path)?.isDirectory !== true) continue;
-      const above = [...this.#pathsUpFrom(dirname(path)), this.#root];
+      const above = [...pathsUpTo(this.#root, dirname(path)), this.#root];
       if (above.some((path) => this.#leftOut.has(path))) continue;
       const folder = await this.#survey(path);
       if (above.some((path) => watches.depths.get(path) === "tree")) {
@@ -202,11 +201,6 @@ export class WatchedTree implements Disposable {
       for (const inner of isPlain ? [] : subfolders) folders.push(inner);
     }
     return top;
-  }
-
-  /** A path, and the folders above it, without the root. */
-  #pathsUpFrom(path: string): readonly string[] {
-    return pathsUpTo(this.#root, path);
   }
 }
 

@@ -12,7 +12,7 @@
  * there. If the event of that file arrives, and a second `watchFs` returns, this thread can go.
  */
 import { system } from "../../runtime/system/system.ts";
-import type { FolderEvent, FolderEvents, WatchFs } from "./folder_events.ts";
+import type { FolderEvent, FolderEvents, WatchFs } from "./watches.ts";
 
 /** The pause between two pings, in milliseconds. */
 const pingMs = 1000;

@@ -1,3 +1,5 @@
+/** The events of the system are a parameter, so that tests can send them late, twice or never. */
+
 /**
  * The watches of the system for one tree of folders, with one stream of events.
  *
@@ -16,12 +18,22 @@
  */
 import { system } from "../../runtime/system/system.ts";
 import { isMissing } from "../local_error.ts";
-import type { FolderEvent, WatchFs } from "./folder_events.ts";
+
+/** An event of the system, about files or folders. */
+export type FolderEvent = Pick<Deno.FsEvent, "kind" | "paths" | "flag">;
+
+/** The events of some folders, until it is closed. */
+export interface FolderEvents extends AsyncIterable<FolderEvent>, Disposable {
+  /** Resolves when the folders are watched, or rejects with the error of `Deno.watchFs`. Absent if they are at once. */
+  readonly opened?: Promise<void>;
+  close(): void;
+}
+
+/** Begins to watch folders, as `Deno.watchFs` does. */
+export type WatchFs = (paths: string | string[], options?: { recursive: boolean; ignore?: string[] }) => FolderEvents;
 
 /** The reach of a watch: only the entries of its folder, or all folders below, too. */
 export type Depth = "entries" | "tree";
-
-type Watcher = ReturnType<WatchFs>;
 
 /** The settings of {@linkcode Watches}. */
 export interface WatchesOptions {
@@ -41,9 +53,9 @@ export class Watches implements Disposable {
   readonly #root: string;
   readonly #watchFs: WatchFs;
   readonly #depths = new Map<string, Depth>();
-  #listener: Watcher | undefined;
+  #listener: FolderEvents | undefined;
   #listening: Promise<void> | undefined;
-  #holders: readonly Watcher[] = [];
+  #holders: readonly FolderEvents[] = [];
   #hasReleased = false;
   #isClosed = false;
 
@@ -106,7 +118,7 @@ export class Watches implements Disposable {
   async #hold(): Promise<void> {
     this.#hasReleased = false;
     const paths = this.#depths.keys().filter((path) => path !== this.#root);
-    const holders: Watcher[] = [];
+    const holders: FolderEvents[] = [];
     for (const [depth, group] of Map.groupBy(paths, (path) => this.#depths.get(path))) {
       holders.push(...await this.#open(group, depth === "tree"));
     }
@@ -115,7 +127,7 @@ export class Watches implements Disposable {
   }
 
   /** Opens holders for as many of these paths as possible. Deno watches all paths of a call, or none. */
-  async #open(paths: readonly string[], recursive: boolean): Promise<readonly Watcher[]> {
+  async #open(paths: readonly string[], recursive: boolean): Promise<readonly FolderEvents[]> {
     try {
       const holder = this.#watchFs([...paths], { recursive, ignore: [this.#root] });
       await holder.opened;
@@ -140,7 +152,7 @@ export class Watches implements Disposable {
     this.failure ??= error;
   }
 
-  async #listen(listener: Watcher, onEvent: WatchesOptions["onEvent"]): Promise<void> {
+  async #listen(listener: FolderEvents, onEvent: WatchesOptions["onEvent"]): Promise<void> {
     for (;;) {
       try {
         for await (const event of listener) {

@@ -5,8 +5,7 @@ import { quotePath } from "../../protocol/records/name.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { writeAllSync } from "../../runtime/write_all.ts";
 import { attempt, attemptAsync, ifThere, LocalError, localFailure } from "../local_error.ts";
-import { pathOn, systemRules } from "./disk_paths.ts";
-import { DiskSpellings } from "./disk_spellings.ts";
+import { DiskSpellings, pathOn, systemRules } from "./disk_paths.ts";
 
 /** The modes of a private file, and of the folder that is created for it: only the owner has access. */
 const privateFileMode = 0o600;
@@ -16,7 +15,9 @@ const privateFolderMode = 0o700;
  * The path at which to save the file `name` if the user gave `path`: in that folder, if it is one, or ends in a slash.
  */
 export async function outputOf(path: string, name: string): Promise<string> {
-  if (!path.endsWith("/") && !await isFolder(path)) return path;
+  // Writing the file reports an error.
+  const isFolder = path.endsWith("/") || await Deno.stat(path).then(({ isDirectory }) => isDirectory, () => false);
+  if (!isFolder) return path;
   return join(path, new DiskSpellings(path).of(pathOn(systemRules(), name.slice(name.lastIndexOf("/") + 1))));
 }
 
@@ -29,11 +30,6 @@ export async function findOutput(path: string, name: string): Promise<string> {
   const output = await outputOf(path, name);
   if (path.endsWith("/")) await attemptAsync(`write ${quotePath(output)}`, () => Deno.mkdir(path, { recursive: true }));
   return output;
-}
-
-function isFolder(path: string): Promise<boolean> {
-  // Writing the file reports the error.
-  return Deno.stat(path).then(({ isDirectory }) => isDirectory, () => false);
 }
 
 /**
@@ -76,8 +72,7 @@ export function writePrivateFile(path: string, text: string): void {
     const file = Deno.openSync(temporary, { write: true, createNew: true, mode: privateFileMode });
     // Not `using`: the library contains this function, and Node 20 could not parse it.
     try {
-      const bytes = new TextEncoder().encode(text);
-      writeAllSync(file, bytes);
+      writeAllSync(file, new TextEncoder().encode(text));
       file.syncSync();
     } finally {
       file.close();

@@ -4,12 +4,13 @@
  * the end.
  */
 import type { RingClient } from "../../client/client.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { unlessKind } from "../../client/ring_error.ts";
 import { markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
+import type { FileAnswer } from "../../ring/answer.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { areInBucket } from "../places.ts";
 import { findPrivateAbove, listPrivateFolders } from "../public_places.ts";
@@ -107,13 +108,6 @@ export function claimFolder(client: RingClient, folder: string, { mirrored = fal
 }
 
 /** Whether a write was made. Somebody else may have changed the marker, or a key may lack the permission. */
-async function isDone(write: Promise<unknown>): Promise<boolean> {
-  try {
-    await write;
-    return true;
-  } catch (error) {
-    const kinds: readonly string[] = ["conflict", "notFound", "forbidden"];
-    if (error instanceof RingError && kinds.includes(error.kind)) return false;
-    throw error;
-  }
+async function isDone(write: Promise<FileAnswer>): Promise<boolean> {
+  return await unlessKind(["conflict", "notFound", "forbidden"], write) !== undefined;
 }

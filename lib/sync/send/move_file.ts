@@ -39,10 +39,8 @@ export async function moveFile(move: SingleMove): Promise<Pick<FileAnswer, "copi
     try {
       return await client.delete(newest.name, { replaces: newest.stamp });
     } catch (error) {
-      const isChanged = error instanceof RingError && error.kind === "conflict";
-      const isGone = isNotFound(error);
-      if (isGone) return {};
-      if (!isChanged) throw error;
+      if (isNotFound(error)) return {};
+      if (!(error instanceof RingError && error.kind === "conflict")) throw error;
       // Somebody else has changed it since it was read, so the copy is outdated. Or the server refuses to delete it.
       const copied: Stamp = newest.stamp;
       newest = await findRecord(client, record.name);
@@ -59,19 +57,13 @@ async function copyFile({ remote, client, record, name }: SingleMove): Promise<S
   const lost = new Set<string>();
   const there = await findRecord(client, name, { lost });
   if (there !== undefined) {
+    const taken = `there is already a file ${quoteText(name)}`;
     if (lost.has(there.sha256)) {
-      throw new RingError(
-        "conflict",
-        `there is already a file ${
-          quoteText(name)
-        }, which no live server has: start the server that is off, or use another name`,
-      );
+      const advice = "start the server that is off, or use another name";
+      throw new RingError("conflict", `${taken}, which no live server has: ${advice}`);
     }
     if (await isSame(client, record, there)) return there.stamp;
-    const text = `there is already a file ${
-      quoteText(name)
-    } with different content: delete it first, or use another name`;
-    throw new RingError("conflict", text);
+    throw new RingError("conflict", `${taken} with different content: delete it first, or use another name`);
   }
   const { size, contentType, modified } = record;
   const { body } = await client.get(record.name);

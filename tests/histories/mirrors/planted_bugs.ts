@@ -36,7 +36,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
     name: "a mirror that was away sends a purged or deleted file again after ring gc",
     rule: "saves",
     file: "lib/sync/mirror/observe/ring_versions.ts",
-    find: "return await ifAllowed(() => client.newestVersion(name)) ?? await findPurge(client, name);",
+    find: "return await ifAllowed(client.newestVersion(name)) ?? await findPurge(client, name);",
     replace: "return undefined;",
   },
   {
@@ -197,7 +197,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
   {
     name: "a mirror publishes new files while something private is missing",
     rule: "equal",
-    file: "lib/sync/mirror/folders/missing_private.ts",
+    file: "lib/sync/mirror/folders/private_folders.ts",
     find: "names.length === 0 || (!isRecent && known.size === 0)",
     replace: "true",
   },

@@ -4,7 +4,7 @@
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ifFound } from "../../../lib/storage/system/data_directory.ts";
-import type { FolderEvent, FolderEvents, WatchFs } from "../../../lib/sync/folder/folder_events.ts";
+import type { FolderEvent, FolderEvents, WatchFs } from "../../../lib/sync/folder/watches.ts";
 
 /**
  * The fate of the events of a change. Without one, they arrive at once. With `open`, the program does not close its

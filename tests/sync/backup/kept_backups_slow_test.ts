@@ -1,8 +1,7 @@
 /** Which kept backups stay, and when a backup is on the disk. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { basename, relative } from "node:path";
-import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
-import { expiredBackups } from "../../../lib/sync/backup/retention.ts";
+import { expiredBackups, listBackups } from "../../../lib/sync/backup/kept_backups.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { useTerminal } from "../../cli/terminal.ts";
 import { replaceMethod } from "../../server/double.ts";

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { system } from "../../../lib/runtime/system/system.ts";
-import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
+import type { WatchFs } from "../../../lib/sync/folder/watches.ts";
 import { FolderWatcher } from "../../../lib/sync/folder/folder_watcher.ts";
 import { singleWatchesMax } from "../../../lib/sync/folder/watched_tree.ts";
 import { replaceMethod } from "../../server/double.ts";

@@ -1,6 +1,6 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { systemClock } from "../../../lib/runtime/clock.ts";
-import type { WatchFs } from "../../../lib/sync/folder/folder_events.ts";
+import type { WatchFs } from "../../../lib/sync/folder/watches.ts";
 import { WatchedFolder } from "../../../lib/sync/folder/watched_folder.ts";
 import { needs } from "../../support/permission.ts";
 

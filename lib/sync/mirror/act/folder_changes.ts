@@ -1,7 +1,7 @@
 /** Carries out the changes of the folder. Those that need a download run in the background (`transfers.ts`). */
 import pLimit from "p-limit";
 import { existsSync } from "node:fs";
-import { RingError } from "../../../client/ring_error.ts";
+import { unlessKind } from "../../../client/ring_error.ts";
 import { piecedBytesMin } from "../../../protocol/pieces.ts";
 import { conflictText, hasWonConflict } from "../../../protocol/records/command_kind.ts";
 import { withFacts } from "../../../protocol/records/facts.ts";
@@ -15,8 +15,7 @@ import { findOwnerOnly } from "../../folder/owner_only.ts";
 import { hashFile } from "../../folder/read_file.ts";
 import { exists } from "../../folder/write_file.ts";
 import { LocalError, localFailure } from "../../local_error.ts";
-import { currentVersion, receive, type Received } from "../../receive.ts";
-import { receiveSmall } from "../../receive_small.ts";
+import { currentVersion, receive, type Received, receiveSmall } from "../../receive.ts";
 import { findRecord } from "../../ring_files.ts";
 import { FileChangedError } from "../../send/put_file.ts";
 import { sendAll } from "../../send/send.ts";
@@ -49,15 +48,11 @@ const lanesMax = 8;
 /** How many deleted files get their proofs at a time. */
 const provenAtOnceMax = 1000;
 
-/** The files of the folder that some steps replace. */
-interface Replacing {
-  readonly contents: Contents;
-  /** The names whose contents the ring has. */
-  findProven(): Promise<ReadonlySet<string>>;
-}
-
 /** The facts that the steps of one batch need to place their files. */
-interface Placing extends Replacing {
+interface Placing {
+  readonly contents: Contents;
+  /** The names of the replaced files whose contents the ring has. */
+  findProven(): Promise<ReadonlySet<string>>;
   /** The names in the ring of the new files that only their owner may read. */
   readonly ownerOnly: ReadonlySet<string>;
 }
@@ -263,13 +258,8 @@ export class FolderChanges {
       await forEachInTurns(files, ({ step: { name, record }, bytes }) => {
         const { sha256, stamp, modified } = record;
         const file = { bytes, modified, isExecutable: isExecutable(record), isOwnerOnly: ownerOnly.has(record.name) };
-        synced.set(name, {
-          sha256,
-          stamp,
-          facts: staged.add(name, file),
-          isExecutable: file.isExecutable,
-          isOwn: false,
-        });
+        const facts = staged.add(name, file);
+        synced.set(name, { sha256, stamp, facts, isExecutable: file.isExecutable, isOwn: false });
       });
       if (this.#books.flushing !== undefined) await this.#books.flushing;
       if (!folder.isThere || writer.makeFolders(name) !== undefined || !staged.place(name)) return false;
@@ -293,7 +283,10 @@ export class FolderChanges {
     const { name, record, keep, from = "" } = step;
     const here = contents.get(name);
     if (keep) await this.#keepLoser(step, contents);
-    if (here?.sha256 === record.sha256) return this.#changeMode(step, here.facts);
+    if (here?.sha256 === record.sha256) {
+      const facts = writer.changeMode(record, { name, facts: here.facts });
+      return facts !== undefined && this.#handleGot(step, facts);
+    }
     const source = contents.get(from);
     // Nothing may be awaited while a file is taken away.
     const leaving = source && await findLeaving(step, replacing);
@@ -302,10 +295,9 @@ export class FolderChanges {
     const path = taken ?? writer.newTemporaryPath();
     try {
       // Creates no folder yet: the download may not happen.
-      const outermost = foldersOf(name).values().map((folder) => tree.look(folder).type).find((type) =>
-        type !== "folder"
-      );
-      if ((outermost ?? "absent") !== "absent" && !this.#makeFolders(name)) return false;
+      const types = foldersOf(name).values().map((folder) => tree.look(folder).type);
+      const outermost = types.find((type) => type !== "folder") ?? "absent";
+      if (outermost !== "absent" && !this.#makeFolders(name)) return false;
       // A moved file keeps its mode.
       if (taken !== undefined) return this.#place(step, { path, contents, replaces: leaving });
       if (!await bodies.copyBody(record, path)) return "wanted";
@@ -314,12 +306,6 @@ export class FolderChanges {
       if (taken !== undefined && exists(path)) writer.putBack(path, from);
       if (taken === undefined && existsSync(path)) Deno.removeSync(path);
     }
-  }
-
-  /** Finishes a step whose content is at its name already. */
-  #changeMode(step: Get, before: FileFacts): boolean {
-    const facts = this.#parts.writer.changeMode(step.record, { name: step.name, facts: before });
-    return facts !== undefined && this.#handleGot(step, facts);
   }
 
   /**
@@ -439,10 +425,8 @@ export class FolderChanges {
     if (step.follows !== undefined) return this.#reportConflict(step, copy);
     const command = remote.another(`mirror ${path}${conflictText}${name}`);
     const upload = { ...uploadOf(name, { tree, ring, content: here }), before: record.stamp };
-    await sendAll(command, [upload], { mode: "alone", report }).catch((error) => {
-      // With a key that may only read, the copy has to do.
-      if (!(error instanceof RingError && error.kind === "forbidden")) throw error;
-    });
+    // With a key that may only read, the copy has to do.
+    await unlessKind(["forbidden"], sendAll(command, [upload], { mode: "alone", report }));
     this.#reportConflict(step, copy);
   }
 
@@ -482,8 +466,7 @@ export class FolderChanges {
     );
     report.warn(lateWriteText(name, kept.text));
     const { size } = Deno.statSync(kept.path);
-    const before = winner.stamp;
-    const upload = { type: "upload", name: winner.name, path: kept.path, size, before } as const;
+    const upload = { type: "upload", name: winner.name, path: kept.path, size, before: winner.stamp } as const;
     const run = () =>
       sendAll(remote.another(`mirror ${folder}`), [upload], { mode: "alone", report }).catch((error) =>
         notes.reportFailure(name, error)
@@ -514,7 +497,7 @@ export class FolderChanges {
 }
 
 /** The file that a step replaces; `undefined` if its name is free. */
-async function findLeaving({ name, keep }: Get, { contents, findProven }: Replacing): Promise<Leaving | undefined> {
+async function findLeaving({ name, keep }: Get, { contents, findProven }: Placing): Promise<Leaving | undefined> {
   const facts = contents.get(name)?.facts;
   if (facts === undefined) return undefined;
   return { facts, keptIn: keep ? "folder" : (await findProven()).has(name) ? "ring" : "nowhere" };

@@ -92,16 +92,10 @@ export function prepareDisk(root: string): DiskTraits {
 /** Finds out without a write what the disk can probably do, for a dry run. */
 export function guessDisk(root: string): DiskTraits {
   const names = new Set(readableNames(root));
-  const other = names.values().map((name) => name.replace(/[a-z]/g, (letter) => letter.toUpperCase())).find((name) =>
-    !names.has(name)
-  );
+  const capitals = names.values().map((name) => name.replace(/[a-z]/g, (letter) => letter.toUpperCase()));
+  const other = capitals.find((name) => !names.has(name));
   const ignoresCase = other !== undefined && exists(`${root}/${other}`);
   return { ignoresCase, keepsModes: system.hasModes };
-}
-
-/** Gives a file a second name. Returns whether that was possible: FAT has no links. */
-function tryLink(path: string, link: string): boolean {
-  return succeeds(() => Deno.linkSync(path, link));
 }
 
 /** Changes the files of one folder. */
@@ -168,8 +162,9 @@ export class FolderWriter {
     if (!this.#tree.isUnchanged(name, facts)) return undefined;
     const source = this.#tree.pathOf(name);
     const move = (path: string) => {
-      // Without a link, for a moment there is no file. On Windows, the rename fails while a program has the file open.
-      const isLinked = successor !== undefined && system.unlinksOpenFiles && tryLink(source, path);
+      // Without a link, as on FAT, for a moment there is no file. On Windows, the rename fails while the file is open.
+      const isLinked = successor !== undefined && system.unlinksOpenFiles &&
+        succeeds(() => Deno.linkSync(source, path));
       if (!isLinked) Deno.renameSync(source, path);
       try {
         if (successor !== undefined) Deno.renameSync(successor, source);
@@ -390,9 +385,8 @@ export class FolderWriter {
 
   /** The replaced files that a program has written to so far, by their paths. The next start removes them. */
   findLateWrites(): readonly (readonly [path: string, record: FileRecord])[] {
-    return [...this.#replaced].filter(([path, { facts }]) => exists(path) && isWritten(path, facts)).map((
-      [path, { record }],
-    ) => [path, record]);
+    const written = [...this.#replaced].filter(([path, { facts }]) => exists(path) && isWritten(path, facts));
+    return written.map(([path, { record }]) => [path, record]);
   }
 }
 
@@ -407,6 +401,5 @@ function nameFailure(error: unknown, name: string): unknown {
 }
 
 function isWritten(path: string, before: FileFacts): boolean {
-  const { size, modified } = factsOf(Deno.statSync(path));
-  return size !== before.size || modified !== before.modified;
+  return sizeAndDate(factsOf(Deno.statSync(path))) !== sizeAndDate(before);
 }

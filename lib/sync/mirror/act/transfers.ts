@@ -146,18 +146,18 @@ export class Transfers {
     this.#books = books;
   }
 
+  get #jobs(): readonly Job[] {
+    return [...this.#running, ...[...this.#waiting.values()].flat()];
+  }
+
   /** How many files wait for their transfer, or are in one. */
   get fileCount(): number {
-    return [...this.#running, ...[...this.#waiting.values()].flat()].reduce(
-      (sum, { steps }) => sum + Math.max(1, steps.length),
-      0,
-    );
+    return this.#jobs.reduce((sum, { steps }) => sum + Math.max(1, steps.length), 0);
   }
 
   /** The folders that the batches hold. */
   get heldFolders(): ReadonlySet<string> {
-    const jobs = [...this.#running, ...[...this.#waiting.values()].flat()];
-    return new Set(jobs.flatMap(({ heldFolders = [] }) => heldFolders));
+    return new Set(this.#jobs.flatMap(({ heldFolders = [] }) => heldFolders));
   }
 
   /** Whether files of the ring are about to be moved or deleted. */

@@ -5,13 +5,26 @@
  * A folder is the same only if its inode and its time of creation are: ext4 gives the inode of a deleted folder to the
  * next one. The state has both in one text. Where the disk does not tell them, only the moves of the files count.
  */
+
+/**
+ * Recognizes the folders that were renamed on this machine, and tells the ring what has become of a folder that loses a
+ * file: the fact `removes` decides whether its links stay, follow or end (`lib/files/versions/place_end.ts`).
+ *
+ * A folder is the same only if its inode and its time of creation are: ext4 gives the inode of a deleted folder to the
+ * next one. The state has both in one text. Where the disk does not tell them, only the moves of the files count.
+ */
 import { foldersOf, foldersOfAll } from "../../../protocol/records/name.ts";
 import { removalFacts } from "../../../protocol/records/removal.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import { unknownChangeTime } from "../note/state.ts";
 import type { RingStep } from "../plan.ts";
-import { newName, type Renaming } from "./renaming.ts";
+
+/** The old and the new name of a folder or a file. */
+export interface Renaming {
+  readonly from: string;
+  readonly to: string;
+}
 
 type Parts = Pick<MirrorParts, "tree" | "state" | "ring">;
 
@@ -142,4 +155,9 @@ export class FolderIdentities {
 /** Whether an inode comes with its time of creation. */
 function isExact(inode: string | undefined): boolean {
   return inode?.includes(" ") === true;
+}
+
+/** The name that a file or a folder gets with the renamed folder above it. */
+export function newName(name: string, { from, to }: Renaming): string {
+  return to + name.slice(from.length);
 }

@@ -34,7 +34,7 @@ import { undoText } from "../report/notes.ts";
 import { mayGainReaders } from "../report/published_files.ts";
 import { emptiedMin } from "../wait/waiting.ts";
 import { removeEmptied, renameFolders } from "./empty_folders.ts";
-import { newName, type Renaming } from "./renaming.ts";
+import { newName, type Renaming } from "./folder_identity.ts";
 import { type Candidate, findCandidates, recordedNames } from "./ring_moves.ts";
 
 /** The renamed folders in one plan. */

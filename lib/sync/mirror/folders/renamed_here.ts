@@ -16,8 +16,7 @@ import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { withAncestry } from "../observe/ancestry.ts";
 import { type Entry, type FolderStep, type Get, type Plan, planMirror } from "../plan.ts";
 import { mayGainReaders } from "../report/published_files.ts";
-import { FolderIdentities } from "./folder_identity.ts";
-import { newName, type Renaming } from "./renaming.ts";
+import { FolderIdentities, newName, type Renaming } from "./folder_identity.ts";
 
 /** The steps that follow renamed folders, and these folders. */
 export interface Following {

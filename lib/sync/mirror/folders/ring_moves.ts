@@ -15,7 +15,7 @@ import { forEachInTurns } from "../../../runtime/turn.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import { listVersions } from "../observe/ring_versions.ts";
 import { type Get, type Plan, withMoves } from "../plan.ts";
-import type { Renaming } from "./renaming.ts";
+import type { Renaming } from "./folder_identity.ts";
 
 /** How many renames of one folder are followed. */
 const followedMax = 16;

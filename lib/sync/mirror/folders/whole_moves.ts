@@ -18,8 +18,7 @@ import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { unknownChangeTime } from "../note/state.ts";
 import { type Entry, newSeries, type Put, type Remove, type RingStep, withMoves } from "../plan.ts";
 import { keepsReaders } from "../report/published_files.ts";
-import { FolderIdentities } from "./folder_identity.ts";
-import { newName, type Renaming } from "./renaming.ts";
+import { FolderIdentities, newName, type Renaming } from "./folder_identity.ts";
 
 /** Renamed folders by their old names. */
 type Renamings = ReadonlyMap<string, Renaming>;

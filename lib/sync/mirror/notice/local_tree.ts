@@ -10,7 +10,7 @@ import { ignoring } from "../../../runtime/errors.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { infoOf } from "../../folder/folder_survey.ts";
 import { isOwnerOnly } from "../../folder/owner_only.ts";
-import { isMissing, LocalError, localFailure } from "../../local_error.ts";
+import { isMissing, LocalError, localFailure, unlessRefused } from "../../local_error.ts";
 import { type FileFacts, isSameFile, sizeAndDate } from "../note/state.ts";
 
 /** The folder for the state, and for files that are being downloaded or were just replaced. */
@@ -131,13 +131,8 @@ export class LocalTree {
 
   /** Whether only its owner may read a file; `undefined` if the disk keeps no permissions, or the file is gone. */
   isOwnerOnly(name: string): boolean | undefined {
-    try {
-      return this.traits.keepsModes ? isOwnerOnly(Deno.lstatSync(this.pathOf(name))) : undefined;
-    } catch (error) {
-      // The upload of the file reports the error.
-      if (localFailure(error, `read ${name}`) instanceof LocalError) return undefined;
-      throw error;
-    }
+    // The upload of the file reports an error.
+    return this.traits.keepsModes ? unlessRefused(() => isOwnerOnly(Deno.lstatSync(this.pathOf(name)))) : undefined;
   }
 
   /** Whether a folder is absent, and nothing is in the way of creating it. */

@@ -9,20 +9,17 @@
 import { basename } from "node:path";
 import { isForNewFiles } from "../../../protocol/records/excluded_names.ts";
 import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
-import type { Clock } from "../../../runtime/clock.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { forEachInTurns, Turns } from "../../../runtime/turn.ts";
-import type { FolderEvent, WatchFs } from "../../folder/folder_events.ts";
 import { FolderWatcher } from "../../folder/folder_watcher.ts";
 import type { Reason } from "../../folder/selection.ts";
+import type { FolderEvent } from "../../folder/watches.ts";
+import type { MirrorParts } from "../note/bookkeeping.ts";
 import { Seal } from "../note/seal.ts";
-import { isSameFile, type MirrorState, sizeAndDate, type SyncedFile } from "../note/state.ts";
+import { isSameFile, sizeAndDate, type SyncedFile } from "../note/state.ts";
 import { withoutReported } from "../report/left_repositories.ts";
-import type { Notes } from "../report/notes.ts";
-import type { Alarm } from "../wait/alarm.ts";
 import { beforeStart } from "../wait/waiting.ts";
-import { type Found, internalFolder, type LocalTree } from "./local_tree.ts";
-import type { MirroredNames } from "./mirrored_names.ts";
+import { type Found, internalFolder } from "./local_tree.ts";
 
 /** A file that its program leaves open is complete after this pause, in milliseconds. */
 const pauseMs = 10_000;
@@ -47,16 +44,7 @@ const toldReasons: Readonly<Record<"scan" | "event", readonly Reason[]>> = {
 };
 
 /** The parts that a folder uses. */
-export interface MirroredFolderOptions {
-  readonly tree: LocalTree;
-  readonly selection: MirroredNames;
-  readonly state: MirrorState;
-  readonly notes: Notes;
-  /** Rings when something has changed. */
-  readonly alarm: Alarm;
-  readonly clock: Clock;
-  readonly watchFs: WatchFs;
-}
+type FolderParts = Pick<MirrorParts, "tree" | "selection" | "state" | "notes" | "alarm" | "clock" | "watchFs">;
 
 /** The events about one name: when the last one came, and whether a program has written the file. */
 interface Touch {
@@ -104,7 +92,7 @@ export class MirroredFolder implements Disposable {
   readonly passedOver: ReadonlySet<string> = this.#passedOver;
   /** The outermost ignored folders that were seen since the start of the last scan. */
   readonly ignoredFolders: ReadonlySet<string> = this.#ignoredFolders;
-  readonly #options: MirroredFolderOptions;
+  readonly #parts: FolderParts;
   /** The names that the system has reported. */
   #touched = new Map<string, Touch>();
   /** The folders to read again, and when. */
@@ -121,13 +109,13 @@ export class MirroredFolder implements Disposable {
     return `${folder}/${internalFolder}/mirror.db`;
   }
 
-  constructor(options: MirroredFolderOptions) {
-    this.#options = options;
+  constructor(parts: FolderParts) {
+    this.#parts = parts;
   }
 
   /** Begins to follow the folder, until it is disposed of. */
   open(): void {
-    const { tree: { root }, notes, clock, watchFs } = this.#options;
+    const { tree: { root }, notes, clock, watchFs } = this.#parts;
     this.#seal = new Seal(root, MirroredFolder.statePath(root));
     this.#watcher = new FolderWatcher(root, {
       clock,
@@ -156,7 +144,7 @@ export class MirroredFolder implements Disposable {
 
   /** Notes that a folder may be empty, filled or gone. */
   noteChangedFolder(name: string): void {
-    this.#changedFolders.set(name, this.#options.clock.now());
+    this.#changedFolders.set(name, this.#parts.clock.now());
   }
 
   /** Notes that the change of a folder at the time `at` was dealt with. A later one stays. */
@@ -182,7 +170,7 @@ export class MirroredFolder implements Disposable {
 
   /** Notes that a folder has a file of the ring. A dot folder takes part from then on. */
   noteFilled(folder: string): void {
-    const { tree, state } = this.#options;
+    const { tree, state } = this.#parts;
     this.#watcher?.include(tree.pathOf(folder));
     for (const name of folder === "" ? [] : foldersOf(`${folder}/`)) {
       const synced = state.findFolder(name);
@@ -229,7 +217,7 @@ export class MirroredFolder implements Disposable {
 
   /** Whether a program is still writing a file. */
   isWriting(name: string): boolean {
-    return this.#watcher?.activity.isWriting(this.#options.tree.pathOf(name)) === true;
+    return this.#watcher?.activity.isWriting(this.#parts.tree.pathOf(name)) === true;
   }
 
   /** Notes that other files may take part now: the next {@linkcode findChanges} scans all. */
@@ -240,17 +228,17 @@ export class MirroredFolder implements Disposable {
   }
 
   #isWatched(path: string): boolean {
-    const { tree, selection } = this.#options;
+    const { tree, selection } = this.#parts;
     const name = tree.nameOf(path);
     return selection.reasonForFolder(name) === undefined && tree.look(name).type !== "otherDisk";
   }
 
   #handleEvent(event: FolderEvent): void {
-    const { tree, alarm } = this.#options;
+    const { tree, alarm } = this.#parts;
     const own = `${tree.root}/${internalFolder}/`;
     const paths = event.paths.filter((path) => !path.startsWith(own));
     if (paths.length === 0 && event.flag !== "rescan") return;
-    const at = this.#touchedAt = this.#options.clock.now();
+    const at = this.#touchedAt = this.#parts.clock.now();
     const endsWrite = event.kind === (system.watcher.reportsClose ? "access" : "modify");
     for (const name of paths.map((path) => tree.nameOf(path)).filter((name) => name !== "")) {
       const isWritten = endsWrite || this.#touched.get(name)?.isWritten === true;
@@ -271,7 +259,7 @@ export class MirroredFolder implements Disposable {
   }
 
   async #followEvents(): Promise<void> {
-    const now = this.#options.clock.now();
+    const now = this.#parts.clock.now();
     this.#watcher?.activity.handleTime(now);
     const touched = this.#touched;
     this.#touched = new Map();
@@ -296,7 +284,7 @@ export class MirroredFolder implements Disposable {
   }
 
   *#scanSteps(search: Search): Steps {
-    const now = this.#options.clock.now();
+    const now = this.#parts.clock.now();
     this.#ignoredFolders.clear();
     // The first scan finds the changes from before the start.
     yield* this.#walk("", { at: this.#scanned === "never" ? beforeStart : now, search });
@@ -305,7 +293,7 @@ export class MirroredFolder implements Disposable {
 
   /** Does the next slice of a scan, or all of it if the rules are new. */
   async #continueScan(scan: Scan): Promise<void> {
-    const { clock, tree } = this.#options;
+    const { clock, tree } = this.#parts;
     const [begunAt, turns] = [clock.now(), new Turns()];
     let isDone = false;
     for (let left = this.#scanned === "current" ? slicedNames : Infinity; left > 0 && !isDone; left--) {
@@ -330,14 +318,14 @@ export class MirroredFolder implements Disposable {
   async #finish(search: Search): Promise<void> {
     await forEachInTurns(search.added, ([name, at]) => this.#changed.getOrInsert(name, at));
     this.#admitRenamed(search);
-    const { notes, selection } = this.#options;
-    const groups = Map.groupBy(withoutReported(search.leftOut, this.#options), (name) => selection.isClosed(name));
+    const { notes, selection } = this.#parts;
+    const groups = Map.groupBy(withoutReported(search.leftOut, this.#parts), (name) => selection.isClosed(name));
     for (const [areClosed, names] of groups) notes.reportLeftOut(names, { areClosed });
   }
 
   /** Finds the files and folders of the state below a folder that a search has not seen. */
   *#findMissing(folder: string, { at, search }: { at: number; search: Search }): Steps {
-    const { tree, state, selection } = this.#options;
+    const { tree, state, selection } = this.#parts;
     yield;
     for (const name of state.names(folder)) {
       yield;
@@ -358,7 +346,7 @@ export class MirroredFolder implements Disposable {
    */
   #admitRenamed({ unknown, leftOut }: Search): void {
     if (unknown.length === 0) return;
-    const { tree, selection, state } = this.#options;
+    const { tree, selection, state } = this.#parts;
     const byLastPart = Map.groupBy(unknown, (name) => basename(name));
     for (const [name, at] of [...this.#changed]) {
       const parts = name.split("/");
@@ -378,7 +366,7 @@ export class MirroredFolder implements Disposable {
   /** Adds a name that the system has reported, unless it is a file that is as in the state. */
   *#visit(name: string, { at, isWritten, search }: Touch & { search: Search }): Generator<void, "synced" | void, void> {
     yield;
-    const { tree, selection, state, notes } = this.#options;
+    const { tree, selection, state, notes } = this.#parts;
     selection.noteName(name);
     try {
       const found = tree.look(name);
@@ -417,7 +405,7 @@ export class MirroredFolder implements Disposable {
   /** Finds the files below a folder that differ from the state. One search reads each folder once. */
   *#walk(folder: string, { at, search }: { at: number; search: Search }): Steps {
     if (search.seen.has(`${folder}/`)) return;
-    const { tree, selection, state, notes } = this.#options;
+    const { tree, selection, state, notes } = this.#parts;
     try {
       const found = folder === "" ? undefined : tree.look(folder);
       if (found?.type === "otherDisk") {
@@ -446,14 +434,14 @@ export class MirroredFolder implements Disposable {
       }
     } catch (error) {
       // One unreadable folder does not stop the scan of the others.
-      if (!this.#options.selection.ignoresAllIn(folder)) notes.reportFailure(folder, error);
+      if (!this.#parts.selection.ignoresAllIn(folder)) notes.reportFailure(folder, error);
       this.#passedOver.add(`${folder}/`);
     }
   }
 
   /** Whether a file takes part; or a folder, whose name ends in a slash. */
   #takesPart(name: string, { told, leftOut, unknown }: Search): boolean {
-    const { selection } = this.#options;
+    const { selection } = this.#parts;
     const reason = name.endsWith("/") ? selection.reasonForFolder(name.slice(0, -1)) : selection.reasonForFile(name);
     if (reason === undefined && system.allowsName(name)) return true;
     if (reason === undefined) {
@@ -471,8 +459,8 @@ export class MirroredFolder implements Disposable {
   }
 
   #isSynced(name: string): boolean {
-    const synced = this.#options.state.findFile(name);
-    return synced !== undefined && isAsSynced(this.#options.tree.look(name), synced);
+    const synced = this.#parts.state.findFile(name);
+    return synced !== undefined && isAsSynced(this.#parts.tree.look(name), synced);
   }
 }
 

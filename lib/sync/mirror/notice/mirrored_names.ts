@@ -14,19 +14,14 @@ import { ignoreFileName, readConfidential } from "../../folder/excluded_files.ts
 import { ListedPlaces, privateListName } from "../../folder/private_list.ts";
 import { readIgnoreFile, type Reason, Selection, type SelectionOptions } from "../../folder/selection.ts";
 import { exists } from "../../folder/write_file.ts";
+import type { MirrorParts } from "../note/bookkeeping.ts";
 import type { MirrorState } from "../note/state.ts";
 import type { LeftOut, Notes } from "../report/notes.ts";
 import { isMirror } from "../start/nested_mirrors.ts";
 import { factsOf, internalFolder, type LocalTree } from "./local_tree.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 
-/** The parts and settings of {@linkcode MirroredNames}. */
-export interface MirroredNamesOptions extends Omit<SelectionOptions, "prefix" | "isMirror"> {
-  readonly tree: LocalTree;
-  readonly state: MirrorState;
-  readonly ring: MirroredRing;
-  readonly notes: Notes;
-}
+type Options = Omit<SelectionOptions, "prefix" | "isMirror"> & Pick<MirrorParts, "tree" | "state" | "ring" | "notes">;
 
 /** The names of one mirror. */
 export class MirroredNames {
@@ -55,7 +50,7 @@ export class MirroredNames {
   /** The reasons for the folders that were asked about since {@linkcode refresh}. */
   readonly #folders = new Map<string, Reason | undefined>();
 
-  constructor({ tree, state, ring, notes, ...options }: MirroredNamesOptions) {
+  constructor({ tree, state, ring, notes, ...options }: Options) {
     this.#options = {
       ...options,
       prefix: "",

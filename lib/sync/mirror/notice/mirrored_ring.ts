@@ -21,11 +21,13 @@ import { countText } from "../../../runtime/counts.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
 import { areInBucket } from "../../places.ts";
 import { namesText } from "../../words.ts";
+import type { MirrorParts } from "../note/bookkeeping.ts";
 import type { MirrorState } from "../note/state.ts";
-import { findForbidden, newestVersions } from "../observe/ring_versions.ts";
+import { askEach, findForbidden, findNewest } from "../observe/ring_versions.ts";
 import { type Entry, isExecutable, seriesOf } from "../plan.ts";
 import type { Notes } from "../report/notes.ts";
 import { checkRing, type RingCheck, serversOf } from "../start/known_servers.ts";
+import type { MirroredPlace } from "../start/mirrored_place.ts";
 import type { Alarm } from "../wait/alarm.ts";
 import { MirroredAudiences } from "./mirrored_audiences.ts";
 
@@ -39,13 +41,10 @@ const serversMs = 30_000;
 /** How long an answer of the server proves that the connection for changes works, in milliseconds. */
 const trustedMs = 1000;
 
-/** The parts and settings of a {@linkcode MirroredRing}. */
-export interface MirroredRingOptions extends Omit<RingCheck, "status"> {
-  readonly isPrivate: boolean;
-  readonly alarm: Alarm;
-  readonly clock: Clock;
-  readonly notes: Notes;
-}
+export type MirroredRingOptions =
+  & Omit<RingCheck, "status">
+  & MirroredPlace
+  & Pick<MirrorParts, "alarm" | "clock" | "notes">;
 
 type Marker = Pick<FileRecord, "stamp" | "deleted" | "more">;
 
@@ -396,7 +395,7 @@ export class MirroredRing {
     const lost: string[] = [];
     // The mirror may have written these files since they were listed.
     const namesInRing = [...unlisted, ...older.keys()].map((name) => this.nameInRing(name));
-    for await (const { name: nameInRing, newest } of newestVersions(client, namesInRing)) {
+    for await (const [nameInRing, newest] of askEach(namesInRing, (name) => findNewest(client, name))) {
       const name = this.localName({ name: nameInRing });
       const [record, { stamp = "" } = {}] = [older.get(name), state.find(name)];
       if (record !== undefined && newest !== undefined && newest.stamp >= stamp) {
@@ -440,8 +439,7 @@ export class MirroredRing {
     this.#changed.delete(name);
     if (record.deleted) return this.#state.noteDeleted(name, stamp);
     const facts = { size, modified, changed: 0 };
-    const bit = isExecutable(record);
-    this.#state.noteFile(name, { sha256, stamp, facts, isExecutable: bit, isOwn: false });
+    this.#state.noteFile(name, { sha256, stamp, facts, isExecutable: isExecutable(record), isOwn: false });
   }
 
   async #compareMarkers(client: RingClient, status: StatusAnswer): Promise<void> {
@@ -461,7 +459,7 @@ export class MirroredRing {
     const markers = lost.entries().filter(([, stamp]) => stamp !== "").map(([name]) =>
       markerNameOf(this.nameInRing(`${name}/`))
     );
-    for await (const { name, newest } of newestVersions(client, markers)) {
+    for await (const [name, newest] of askEach([...markers], (name) => findNewest(client, name))) {
       const folder = this.#folderOf({ name });
       if (wasDeleted(newest, { stamp: lost.get(folder) ?? "", status })) {
         this.#markers.set(folder, { stamp: newest.stamp, deleted: true });
@@ -495,7 +493,7 @@ export class MirroredRing {
   async refresh(names: Iterable<string>): Promise<void> {
     await this.#remote.ask(async (client) => {
       const namesInRing = [...names].map((name) => this.nameInRing(name));
-      for await (const { newest } of newestVersions(client, namesInRing)) {
+      for await (const [, newest] of askEach(namesInRing, (name) => findNewest(client, name))) {
         if (newest !== undefined) this.#noteFound(newest);
       }
     });

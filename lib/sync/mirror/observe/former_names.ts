@@ -2,8 +2,7 @@
 import type { RingClient } from "../../../client/client.ts";
 import { foldersOf } from "../../../protocol/records/name.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
-import { FolderIdentities } from "../folders/folder_identity.ts";
-import type { Renaming } from "../folders/renaming.ts";
+import { FolderIdentities, type Renaming } from "../folders/folder_identity.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import type { Entry } from "../plan.ts";
 import { withPast } from "./doubted_files.ts";

@@ -1,6 +1,6 @@
 /** Asks the ring about the past of a file. */
 import type { RingClient } from "../../../client/client.ts";
-import { RingError } from "../../../client/ring_error.ts";
+import { RingError, unlessKind } from "../../../client/ring_error.ts";
 import { nameError } from "../../../protocol/records/name.ts";
 import { type FileRecord, purgedFolder } from "../../../ring/file_record.ts";
 import { stampZero } from "../../../ring/stamp.ts";
@@ -15,32 +15,23 @@ export function findVersion(
   name: string,
   isWanted: (record: FileRecord) => boolean,
 ): Promise<FileRecord | undefined> {
-  return ifAllowed(async () => {
+  const find = async () => {
     for await (const record of client.versions(name, { anywhere: true })) if (isWanted(record)) return record;
     return undefined;
-  });
+  };
+  return ifAllowed(find());
 }
 
 /** All versions of a file, the newest first; `undefined` if the key may not write the file. */
 export function listVersions(client: RingClient, name: string): Promise<readonly FileRecord[] | undefined> {
-  return ifAllowed(() => Array.fromAsync(client.versions(name, { anywhere: true })));
+  return ifAllowed(Array.fromAsync(client.versions(name, { anywhere: true })));
 }
 
 /**
  * The newest version of a file, or its last deletion. Servers remember that after `ring gc`, and without any version.
  */
 export async function findNewest(client: RingClient, name: string): Promise<FileRecord | undefined> {
-  return await ifAllowed(() => client.newestVersion(name)) ?? await findPurge(client, name);
-}
-
-/** Calls {@linkcode findNewest} for many names. */
-export async function* newestVersions(
-  client: RingClient,
-  names: Iterable<string>,
-): AsyncGenerator<{ name: string; newest: FileRecord | undefined }, void, void> {
-  for await (const [name, newest] of askEach([...names], (name) => findNewest(client, name))) {
-    yield { name, newest };
-  }
+  return await ifAllowed(client.newestVersion(name)) ?? await findPurge(client, name);
 }
 
 /** Asks about many items over one connection, several at a time. Yields each item with its answer. */
@@ -54,11 +45,19 @@ export async function* askEach<Item, Answer>(
   }
 }
 
+/** The items that pass a test, which asks as {@linkcode askEach} does. */
+export async function filterByAsking<Item>(
+  items: readonly Item[],
+  passes: (item: Item) => Promise<boolean>,
+): Promise<Item[]> {
+  return (await Array.fromAsync(askEach(items, passes))).flatMap(([item, hasPassed]) => hasPassed ? [item] : []);
+}
+
 /** A tombstone for the last purge of a file. The mark of a purge stays when `ring gc` drops the real tombstone. */
 export async function findPurge(client: RingClient, name: string): Promise<FileRecord | undefined> {
   // A file with a very long name cannot be purged.
   if (nameError(purgedFolder + name) !== undefined) return undefined;
-  const mark = await ifAllowed(() => client.newestVersion(purgedFolder + name));
+  const mark = await ifAllowed(client.newestVersion(purgedFolder + name));
   return mark === undefined || mark.deleted ? undefined : { ...mark, name, stamp: purgedBefore(mark), deleted: true };
 }
 
@@ -68,7 +67,7 @@ export async function findPurge(client: RingClient, name: string): Promise<FileR
 export async function hasDroppedRecords(client: RingClient, prefix: string): Promise<boolean> {
   if ((await client.status()).completeness?.collectedUpTo !== stampZero) return true;
   // A store may have no stamp of an early GC, but it has the marks of its purges.
-  return !(await ifAllowed(() => client.list(purgedFolder + prefix).next()))?.done;
+  return !(await ifAllowed(client.list(purgedFolder + prefix).next()))?.done;
 }
 
 /** The names among these that the client's key may not read. In a list they are missing, like lost files. */
@@ -84,16 +83,10 @@ export async function findForbidden(client: RingClient, names: readonly string[]
       throw error;
     }
   };
-  const answers = await Array.fromAsync(askEach(client.secret?.user === undefined ? [] : names, isForbidden));
-  return answers.flatMap(([name, isForbidden]) => isForbidden ? name : []);
+  return client.secret?.user === undefined ? [] : await filterByAsking(names, isForbidden);
 }
 
 /** A key that may only read a file does not get its versions. */
-async function ifAllowed<Result>(ask: () => Promise<Result>): Promise<Result | undefined> {
-  try {
-    return await ask();
-  } catch (error) {
-    if (error instanceof RingError && error.kind === "forbidden") return undefined;
-    throw error;
-  }
+function ifAllowed<Result>(asked: Promise<Result>): Promise<Result | undefined> {
+  return unlessKind(["forbidden"], asked);
 }

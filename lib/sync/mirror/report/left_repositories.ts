@@ -10,7 +10,7 @@ import type { FileRecord } from "../../../ring/file_record.ts";
 import { ignoring } from "../../../runtime/errors.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
 import { LocalError } from "../../local_error.ts";
-import { newName, type Renaming } from "../folders/renaming.ts";
+import { newName, type Renaming } from "../folders/folder_identity.ts";
 import { findNewName } from "../folders/ring_moves.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 

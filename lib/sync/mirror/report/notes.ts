@@ -33,6 +33,11 @@ export interface LeftOut {
 /** The reason for the files that a private folder does not get, apart from temporary ones. */
 const privateReason = " of version control";
 
+const notFetchedTexts: Partial<Record<Reason, string>> = {
+  ignored: ", ignored on this computer",
+  system: " of a system or an editor",
+};
+
 /** Prints on stderr what a mirror cannot do, and collects the events for its report. */
 export class Notes {
   readonly #report: Report;
@@ -109,17 +114,9 @@ export class Notes {
   /** Prints the names of files of the ring that the folder does not get, each of them once. */
   reportNotFetched(files: readonly LeftOut[]): void {
     for (const [reason, group] of Map.groupBy(files, ({ reason }) => reason)) {
-      const why = reason === "ignored"
-        ? ", ignored on this computer"
-        : reason === "system"
-        ? " of a system or an editor"
-        : this.#reason;
-      const names = group.map(({ name }) => name);
-      this.#reportOnce(
-        names,
-        (count) => `Left ${count} in the ring${why}`,
-        reason === "ignored" ? undefined : adviceFor,
-      );
+      const why = notFetchedTexts[reason] ?? this.#reason;
+      const advise = reason === "ignored" ? undefined : adviceFor;
+      this.#reportOnce(group.map(({ name }) => name), (count) => `Left ${count} in the ring${why}`, advise);
     }
   }
 

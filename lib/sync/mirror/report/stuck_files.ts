@@ -109,12 +109,11 @@ export class StuckFiles {
       names,
       (name) => this.#uploads.findHeld(name) ? "held" : "others",
     );
-    const remedy = "no live server has its content: start the server that is off";
+    const explain = (name: string, state: string) =>
+      [name, `${name} ${state}, as no live server has its content: start the server that is off`] as const;
     return [
-      ...held.map((name) =>
-        [name, `${name} is up to date in this folder, but missing in the ring, as ${remedy}`] as const
-      ),
-      ...others.map((name) => [name, `${name} is missing, as ${remedy}`] as const),
+      ...held.map((name) => explain(name, "is up to date in this folder, but missing in the ring")),
+      ...others.map((name) => explain(name, "is missing")),
     ];
   }
 

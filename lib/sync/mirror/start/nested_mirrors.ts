@@ -22,28 +22,23 @@ const unreadable = [Deno.errors.NotFound, Deno.errors.NotADirectory, Deno.errors
  */
 export async function assertNotNested(folder: string): Promise<void> {
   const root = realPathOf(resolve(folder));
+  const refusal = (relation: string, { outer, name }: { outer: string; name: string }) =>
+    new LocalError(
+      `Cannot mirror ${quotePath(folder)}: it ${relation}. ` +
+        `To mirror both, add the line /${name} to ${outer}/${ignoreFileName}`,
+    );
   for (let outer = root; outer !== dirname(outer);) {
     outer = dirname(outer);
     if (!isMirror(outer)) continue;
     const name = `${system.portablePath(relative(outer, root)).normalize()}/`;
     const selection = await readSelection(outer);
     if (foldersAbove(name).some((part) => selection.isIgnored(part))) continue;
-    throw nestedError(folder, { outer, name, relation: `is inside the mirror ${quotePath(outer)}` });
+    throw refusal(`is inside the mirror ${quotePath(outer)}`, { outer, name });
   }
   if (!exists(root)) return;
   const name = findInner(root, { folder: "", selection: await readSelection(root) });
   if (name === undefined) return;
-  throw nestedError(folder, { outer: root, name, relation: `contains the mirror ${quoteText(name)}` });
-}
-
-function nestedError(
-  folder: string,
-  { outer, name, relation }: { outer: string; name: string; relation: string },
-): LocalError {
-  return new LocalError(
-    `Cannot mirror ${quotePath(folder)}: it ${relation}. ` +
-      `To mirror both, add the line /${name} to ${outer}/${ignoreFileName}`,
-  );
+  throw refusal(`contains the mirror ${quoteText(name)}`, { outer: root, name });
 }
 
 /** The rules of a folder. A private mirror takes the most files. */
