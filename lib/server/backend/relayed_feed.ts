@@ -10,10 +10,9 @@ import type { ClientAnswer, ClientRequest, WatchAnswer } from "../../protocol/re
 import { watchMsMax } from "../../protocol/wire/list_messages.ts";
 import type { Address } from "../../ring/address.ts";
 import { logger } from "../../runtime/log.ts";
-import type { Activity } from "../../status/traffic/activity.ts";
-import type { Driver } from "../driver/driver.ts";
 import { incomplete } from "../driver/readiness.ts";
 import type { KeptConnections } from "./kept_connections.ts";
+import type { LowerParts } from "./lower_parts.ts";
 
 /** How long the other server may take for an answer, in milliseconds. */
 const answerMsMax = watchMsMax + 5000;
@@ -28,9 +27,7 @@ const log = logger("fetch");
 
 type WatchRequest = Extract<ClientRequest, { type: "WATCH" }>;
 
-interface RelayedFeedOptions {
-  readonly driver: Driver;
-  readonly activity: Activity;
+interface RelayedFeedOptions extends Pick<LowerParts, "driver" | "activity"> {
   readonly connections: KeptConnections;
 }
 

@@ -128,7 +128,7 @@ export class RingFiles implements ServedFolder {
       const { filesVersion } = driver;
       const files = await this.#skipTombstones(query);
       // A change of many files counts for every name. The page must not show one half of it.
-      if (tries === listTriesMax || !driver.hasChanged("", filesVersion)) return files;
+      if (tries === listTriesMax || !driver.versions.hasChanged("", filesVersion)) return files;
     }
   }
 
@@ -180,7 +180,7 @@ export class RingFiles implements ServedFolder {
 
   #conflict(name: string, { areKeys = false }: NameOptions = {}): Refusal | undefined {
     // A file may be replaced.
-    if (areKeys || this.#options.driver.isKnownFile(name)) return undefined;
+    if (areKeys || this.#options.driver.versions.isKnownFile(name)) return undefined;
     const underWay = [...this.#puts].map(({ item }) => item);
     const error = this.#options.driver.read((store) => folderConflict({ store, underWay }, name));
     return error === undefined ? undefined : { status: 409, error };

@@ -1,5 +1,6 @@
 /** Keeps the records of one small internal folder in memory, for readers that need all of them at each request. */
 import { type FileRecord, pageRecordsMax } from "../../ring/file_record.ts";
+import { readPages } from "../../storage/pending_records.ts";
 import type { Driver } from "./driver.ts";
 
 /** The files with one prefix that a server knows, with the due ones. */
@@ -17,7 +18,7 @@ export class RecordIndex {
   get records(): readonly FileRecord[] {
     const driver = this.#driver;
     if (this.#version === driver.filesVersion) return this.#records;
-    const changed = this.#version === undefined ? undefined : driver.changedSince(this.#version);
+    const changed = this.#version === undefined ? undefined : driver.versions.changedSince(this.#version);
     this.#version = driver.filesVersion;
     const names = new Set((changed ?? this.#listAll()).filter((name) => name.startsWith(this.#prefix)));
     if (changed !== undefined && names.size === 0) return this.#records;
@@ -27,14 +28,9 @@ export class RecordIndex {
   }
 
   #listAll(): readonly string[] {
-    const names: string[] = [];
-    for (let after: string | undefined = ""; after !== undefined;) {
-      const query = { prefix: this.#prefix, after, limit: pageRecordsMax, tombstones: false };
-      const page: readonly FileRecord[] = this.#driver.read((store) => store.scan(query));
-      names.push(...page.map(({ name }) => name));
-      after = page[pageRecordsMax - 1]?.name;
-    }
+    const query = { prefix: this.#prefix, limit: pageRecordsMax, tombstones: false };
+    const stored = this.#driver.read((store) => [...readPages(query, (page) => store.scan(page))]);
     const { due, privateDue } = this.#driver.known;
-    return names.concat([...due.records, ...privateDue.records].map(({ name }) => name));
+    return [...stored, ...due.records, ...privateDue.records].map(({ name }) => name);
   }
 }

@@ -33,14 +33,12 @@ export function refuseSmallFiles(files: Pick<NewBody, "size" | "following">, dri
  * `isCause` if the copies are known to have caused it.
  */
 export function describeProtection(driver: StoreReader, { isCause = false } = {}): string | undefined {
-  const { places, ms, lastsMs, hasQuota } = driver.read(({ protection: { places, ms, lastsMs, hasQuota } }) => ({
-    places,
-    ms,
-    lastsMs,
-    hasQuota,
-  }));
+  const { places, ms, lastsMs, hasQuota } = driver.read(({ protection }) => {
+    const { places, ms, lastsMs, hasQuota } = protection;
+    if (places.length > 0 || isCause) protection.refusedAt = Date.now();
+    return { places, ms, lastsMs, hasQuota };
+  });
   if (places.length === 0 && !isCause) return undefined;
-  driver.read(({ protection }) => protection.refusedAt = Date.now());
   const enlarge = `give it more disk space (${hasQuota ? "--max-bytes, or a larger disk" : "a larger disk"})`;
   if (ms > 0) {
     return "This server has no room left, because --keep-at-least protects deleted and overwritten files. If they " +

@@ -1,13 +1,7 @@
 /** Builds the backend and its parts. Each part gets the backend only as an interface of `lib/files/`. */
 import { KeptPermissions } from "../../files/access/kept_permissions.ts";
 import { RingPrivacy } from "../../files/access/ring_privacy.ts";
-import type { Admin } from "../../files/admin.ts";
-import type { ChangeCounter } from "../../files/client_changes.ts";
 import { History } from "../../files/history/history.ts";
-import type { Credentials } from "../../protocol/wire/credentials.ts";
-import { machineOf } from "../../ring/address.ts";
-import type { Member } from "../../ring/membership/member.ts";
-import type { Activity } from "../../status/traffic/activity.ts";
 import { ComputerKeeper } from "../access/computers/computer_keeper.ts";
 import { MirrorKeeper } from "../access/computers/mirror_keeper.ts";
 import { LinkEnds } from "../access/link_ends.ts";
@@ -21,6 +15,7 @@ import { Folders } from "../backend/folders.ts";
 import { HistoryAnswers } from "../backend/history_answers.ts";
 import { KeptConnections } from "../backend/kept_connections.ts";
 import { ListAnswers } from "../backend/list_answers.ts";
+import type { LowerParts } from "../backend/lower_parts.ts";
 import { ObjectIndex } from "../backend/object_index.ts";
 import { OwnState } from "../backend/own_state.ts";
 import { RelayedFeed } from "../backend/relayed_feed.ts";
@@ -28,39 +23,11 @@ import { StatusAnswers } from "../backend/status_answers.ts";
 import type { MountWatch } from "../buckets/mount_watch.ts";
 import { RingDomains } from "../domains/ring_domains.ts";
 import { ChangeLists } from "../driver/change_lists.ts";
-import type { Driver } from "../driver/driver.ts";
 import { waitUntil } from "../driver/readiness.ts";
-import type { Job, Jobs } from "../jobs.ts";
-import type { BodyTransfers } from "../peers/bodies/body_transfers.ts";
-import type { Fetcher } from "../peers/bodies/fetcher.ts";
-import type { Dialler } from "../peers/dialler.ts";
-import type { Routes } from "../peers/nat/routes.ts";
+import type { Job } from "../jobs.ts";
 import { OnlyCopies } from "../peers/only_copies.ts";
-import type { ServerNames } from "../peers/server_names.ts";
 import type { SessionParts } from "../ports/session.ts";
-import { LargerServer } from "../repair/larger_server.ts";
-import type { LostBodies } from "../repair/lost_bodies.ts";
-import type { MissedVersions } from "../repair/missed_versions.ts";
 import type { Opened } from "./open_server.ts";
-
-/** The parts on lower floors that the backend uses, and the facts that later parts have. */
-interface LowerParts extends Pick<Admin, "health"> {
-  readonly driver: Driver;
-  readonly jobs: Jobs;
-  readonly dialler: Dialler;
-  readonly fetcher: Fetcher;
-  readonly transfers: BodyTransfers;
-  readonly routes: Routes | undefined;
-  readonly names: ServerNames;
-  readonly missedVersions: MissedVersions;
-  readonly lost: LostBodies;
-  readonly activity: Activity;
-  readonly changes: ChangeCounter;
-  readonly credentials: () => Credentials | undefined;
-  readonly page: () => string | undefined;
-  readonly isForVisitors: (member: Member) => boolean;
-  readonly onFatal: (error: unknown) => void;
-}
 
 /** The backend, and those of its parts that others use directly. */
 export interface BackendParts extends SessionParts {
@@ -73,14 +40,12 @@ export interface BackendParts extends SessionParts {
 
 /** Builds the parts, each after those that it calls. */
 export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
-  const { address, store, secrets, notes, options, web: { urls } = {} } = opened;
-  const { driver, jobs, dialler, fetcher, transfers, names, missedVersions, lost, activity, changes } = lower;
-  const { isForVisitors, onFatal } = lower;
+  const { notes, options, web: { urls } = {} } = opened;
+  const { store, secrets, driver, jobs, dialler, fetcher, missedVersions, largerServer, activity } = lower;
   const { domains: ownDomains = [], isPrivate = false, site, siteUrl } = options.web ?? {};
   const connections = new KeptConnections(dialler);
-  const largerServer = new LargerServer({ store, driver, dialler, notes, activity, jobs });
-  const folders = new Folders({ driver, transfers, activity, secrets, connections });
-  const backend = new ServerBackend({ ...lower, address, folders, connections, largerServer });
+  const folders = new Folders({ ...lower, connections });
+  const backend = new ServerBackend({ ...lower, folders, connections });
 
   // The parts that the backend calls. Their constructors must not use it yet.
   const past = new History(
@@ -91,10 +56,8 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   );
   const privacy = new RingPrivacy(backend, (query) => driver.read((store) => store.scan(query)));
   const flags = { hasPrivateFlag: isPrivate, siteFlag: site, defaultSite: options.defaultSite, domains: ownDomains };
-  const keeping = { address, privacy, jobs, driver, names, store, secrets, notes, onFatal };
-  const privacyKeeper = new PrivacyKeeper(backend, { ...keeping, ...flags });
-  const hasSecret = secrets !== undefined;
-  const permissions = new KeptPermissions(backend, { hasSecret });
+  const privacyKeeper = new PrivacyKeeper(backend, { ...lower, ...flags, privacy, notes });
+  const permissions = new KeptPermissions(backend, { hasSecret: secrets !== undefined });
   const domains = new RingDomains(backend, {
     self: store.id,
     domains: ownDomains,
@@ -104,25 +67,20 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   });
   const links = new LinkEnds(backend, driver);
   const objects = new ObjectIndex(backend);
-  const rules = { permissions, links, objects, revocations: new Revocations(backend, { driver, isForVisitors }) };
-  const siteChanges = new SiteChanges({
-    ...rules,
-    backend,
-    privacyKeeper,
-    driver,
-    dialler,
-    lists: new ChangeLists(store, fetcher),
-    counter: changes,
-    machineOf: (client) => machineOf(client, address),
-  });
+  const rules = { permissions, links, objects, revocations: new Revocations(backend, lower) };
+  const lists = new ChangeLists(store, fetcher);
+  const siteChanges = new SiteChanges({ ...lower, ...rules, backend, privacyKeeper, lists });
   const mirrors = new MirrorKeeper(backend, { self: store.id, jobs, secrets });
   const [folder, notifies] = [options.dataDirectory?.(opened.listener.addr.port), options.notify !== undefined];
-  const computerKeeper = secrets &&
-    new ComputerKeeper(backend, { folder, notifies, secrets, dialler, jobs, driver, names, store, mirrors });
-  const facts = { address, sites: urls?.sites, hasSecret, folders, largerServer, privacyKeeper, siteChanges };
-  const statusAnswers = new StatusAnswers(backend, { ...lower, ...facts, store });
-  const addresses = { web: urls?.ring ?? "", files: urls?.files ?? "" };
-  const server = new OwnState(backend, { ...lower, ...addresses, hasSecret, domains, links });
+  const computerKeeper = secrets && new ComputerKeeper(backend, { ...lower, folder, notifies, secrets, mirrors });
+  const statusAnswers = new StatusAnswers(backend, {
+    ...lower,
+    sites: urls?.sites,
+    folders,
+    privacyKeeper,
+    siteChanges,
+  });
+  const server = new OwnState(backend, { ...lower, web: urls?.ring ?? "", files: urls?.files ?? "", domains, links });
   const { defaultSite } = privacyKeeper;
   backend.connect({ ...rules, server, past, privacy, defaultSite, siteChanges, computerKeeper, statusAnswers });
 
@@ -133,7 +91,6 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
     hasRecord: (name) => store.look(name) !== undefined,
     readDueState: () => `${known.due.version} ${known.privateDue.changeCount} ${known.isDue() ? members.version : ""}`,
   });
-  const history = { address, driver, store, missedVersions, lost, folders, permissions, siteChanges };
   const computerJobs = computerKeeper ? [computerKeeper, computerKeeper.disclosures, computerKeeper.secretUses] : [];
   const onlyCopies = new OnlyCopies({ backend, members: driver.members, dialler, activity });
   return {
@@ -143,9 +100,9 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
     domains,
     objects,
     feed,
-    relayedFeed: new RelayedFeed({ driver, activity, connections }),
+    relayedFeed: new RelayedFeed({ ...lower, connections }),
     listAnswers: new ListAnswers(backend, { driver, folders, readers: permissions.readers }),
-    historyAnswers: new HistoryAnswers(backend, history),
+    historyAnswers: new HistoryAnswers(backend, { ...lower, folders, permissions, siteChanges }),
     findLoss: async () => await onlyCopies.findLoss() ?? await missedVersions.findLoss(),
     mountWatch: folders.watch,
     backendJobs: [

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import type { Credentials } from "../../../lib/protocol/wire/credentials.ts";
-import { ExpiryWarning } from "../../../lib/server/domains/site_certificate.ts";
+import { expiryWarning } from "../../../lib/server/domains/site_certificate.ts";
 
 const dayMs = 86_400_000;
 const now = Date.parse("2027-01-01");
@@ -12,8 +12,7 @@ function warningOf(life: number, left: number): string | undefined {
   const texts: string[] = [];
   const [validFrom, validTo] = [left - life, left].map((days) => new Date(now + days * dayMs));
   const credentials = { validFrom, validTo } as Credentials;
-  const warning = new ExpiryWarning(() => credentials, (text) => texts.push(text));
-  warning.look(now);
+  expiryWarning(() => credentials, (text) => texts.push(text), () => now).run(new AbortController().signal);
   return texts[0];
 }
 
