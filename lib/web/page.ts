@@ -82,7 +82,7 @@ const assets = new Map<string, () => Asset | Promise<Asset>>([
   ["/_ring/bin.css", built(css, "bin.css")],
   ["/_ring/on_demand.css", built(css, "on_demand.css")],
   ...iconSizes.map((size) => [`/_ring/icon-${size}.png`, picture(`icon-${size}.png`)] as const),
-  ["/_ring/manifest.json", always(asset("application/manifest+json", JSON.stringify(manifest)))],
+  ["/_ring/manifest.json", once(() => asset("application/manifest+json", JSON.stringify(manifest)))],
   ["/_ring/page.js", built(javascript, "page.js")],
   ["/_ring/on_demand.js", built(javascript, "on_demand.js")],
   ["/_ring/owner.js", built(javascript, "owner.js")],
@@ -139,10 +139,6 @@ export async function pageReply(
 /** Sends the file of the page at `path` as the response of another `node:http` server. */
 export async function servePage(request: IncomingMessage, response: ServerResponse, path: string): Promise<void> {
   sendReply({ request, response }, await pageReply(request, path));
-}
-
-function always(file: Asset): () => Asset {
-  return () => file;
 }
 
 /** Makes a value at the first call. */

@@ -7,11 +7,11 @@ import { gzipSync } from "node:zlib";
 import type { Key } from "../files/access/key.ts";
 import { acceptedCodings } from "./files/content_coding.ts";
 import { redirectToFolder, type Reply, withFields } from "./http/reply.ts";
-import { allowReading, healthChecks, queryOf, type WebRequest } from "./http/request.ts";
+import { allowReading, healthChecks, paramsOf, type WebRequest } from "./http/request.ts";
 import { pagePaths, pageReply } from "./page.ts";
 import type { RingRoutes } from "./ring_routes.ts";
 import * as actions from "./api/actions.ts";
-import { empty, replyWithDeleted, undelete } from "./api/trash.ts";
+import { empty, replyWithDeleted, replyWithProtected, undelete } from "./api/trash.ts";
 import type { Control } from "./api/control.ts";
 import { atFolder, type PastHandler, replyAtTime, replyWithLog, replyWithVersions } from "./api/past.ts";
 import { extend, relink, setAccess, share, showLink, unshare } from "./api/shares.ts";
@@ -136,7 +136,12 @@ export const routes: readonly Route[] = [
   { path: "_ring/versions.json", ...forWriters, forKeys: true, handle: past(replyWithVersions) },
   { path: "_ring/deleted.json", ...forWriters, forKeys: (key) => !key.isLink, handle: past(replyWithDeleted) },
   { path: atFolder, isFolder: true, ...forWriters, forKeys: true, handle: past(replyAtTime) },
-  { path: "_ring/protected.json", ...forWriters, right: "secret", handle: (routes) => routes.listProtected() },
+  {
+    path: "_ring/protected.json",
+    ...forWriters,
+    right: "secret",
+    handle: (routes, call) => replyWithProtected(routes.adminFor(call)),
+  },
   { path: "_ring/previews.json", ...forWriters, handle: ({ parts }) => parts.previews.list() },
   { path: "_ring/shares.json", ...forWriters, handle: (routes, call) => routes.listShares(call) },
   { path: "_ring/mirrors.json", ...forWriters, handle: (routes, call) => routes.listMirrors(call) },
@@ -202,7 +207,7 @@ export const routes: readonly Route[] = [
   {
     path: "_ring/restore",
     ...action(actions.restore, { hasDryRun: true }),
-    forKeys: (_, { url }) => !new URLSearchParams(queryOf(url)).has("at"),
+    forKeys: (_, request) => !paramsOf(request).has("at"),
   },
   { path: "_ring/undelete", ...action(undelete, { hasDryRun: true }), forKeys: (key) => !key.isLink },
   { path: "_ring/empty", ...adminAction(empty) },

@@ -57,10 +57,11 @@ import {
 } from "../../protocol/wire/token.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { takeSmallText } from "../../storage/body.ts";
-import { releaseReply, type Reply } from "../http/reply.ts";
+import { problemOf, releaseReply, type Reply } from "../http/reply.ts";
 import {
   clientOf,
   isFromBrowser,
+  paramsOf,
   parseTarget,
   programOf,
   queryOf,
@@ -145,7 +146,7 @@ export class Logins {
     if (key === undefined) return undefined;
     // The nonce tells which files this browser has added. Without cookies, it is derived from a number that the page
     // has.
-    const visit = new URLSearchParams(queryOf(request.url)).get("visit") ?? makeNonce();
+    const visit = paramsOf(request).get("visit") ?? makeNonce();
     const { nonce = this.#secret.prove("ring visit", [visit]).slice(0, 32) } =
       sessions.find(({ user }) => user === key.name) ?? {};
     return sessionsIn(startSession(key.secret, { isEncrypted: false, nonce }))[0];
@@ -212,7 +213,7 @@ export class Logins {
   /** Refuses a request if its key, its session or its ticket may have ended while this server was away. */
   findMissedEnd(request: WebRequest): Promise<Problem | undefined> | undefined {
     if (this.#backend.server.isCurrent) return undefined;
-    const texts = [new URLSearchParams(queryOf(request.url)).get("ticket"), request.headers["ring-ticket"]];
+    const texts = [paramsOf(request).get("ticket"), request.headers["ring-ticket"]];
     const tickets = texts.flatMap((text) => decodeToken(`${text}`) ?? []);
     const files = [...tickets, this.sessionOf(request) ?? []].flat().flatMap((token) => {
       const [id, computer] = [loginIdOf(token), computerOf(token)];
@@ -287,7 +288,7 @@ export class Logins {
     const { answer } = await this.#backend.request({ type: "DELETE", item: internalNames.logins + id });
     // Another client may have ended it already.
     if (answer.status < 300 || answer.status === 404) return undefined;
-    return { status: answer.status, detail: answer.error ?? "The login could not be revoked; try again" };
+    return problemOf(answer, "The login could not be revoked; try again");
   }
 
   /** The logins that still work, the oldest first; `undefined` if no server with all files answers. */
@@ -298,7 +299,7 @@ export class Logins {
 
   /** Sends a stream of events only while the login of its session, or of its ticket, has not ended. */
   whileLoggedIn(request: WebRequest, reply: Reply): Reply {
-    const ticket = decodeToken(new URLSearchParams(queryOf(request.url)).get("ticket") ?? "");
+    const ticket = decodeToken(paramsOf(request).get("ticket") ?? "");
     const session = this.sessionOf(request);
     const tokens = [ticket ?? [], session ?? []].flat();
     const hasEnded = () => tokens.some((token) => this.#hasEnded(token));

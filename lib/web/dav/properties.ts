@@ -2,6 +2,7 @@
  * Properties of files and folders (RFC 4918, section 15). Most are computed from the file itself. Programs can set
  * others, which the ring stores as JSON in an internal file.
  */
+import { STATUS_CODES } from "node:http";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
 import { escapeXml, type XmlName } from "../../protocol/xml.ts";
@@ -76,11 +77,6 @@ function propertiesOf(list: readonly { key: XmlName; content: string }[]): Prope
   return new Map(list.map((property) => [keyOf(property.key), property]));
 }
 
-/** The properties that programs have set for a file or a folder. */
-export async function notedProperties(resources: Resources, path: string): Promise<Properties> {
-  return parseProperties(await resources.internal.text(internalNames.properties + path));
-}
-
 /** The properties in the text of their internal file. */
 export function parseProperties(text: string | undefined): Properties {
   if (text === undefined) return new Map();
@@ -139,17 +135,9 @@ export function notedDate(properties: ReadonlyMap<string, Property | undefined>)
   return millis === undefined || millis < 0 ? undefined : Math.min(millis, Date.now());
 }
 
-const phrases: Readonly<Record<number, string>> = {
-  200: "OK",
-  403: "Forbidden",
-  404: "Not Found",
-  424: "Failed Dependency",
-  507: "Insufficient Storage",
-};
-
 /** A group of properties with the same status; empty without properties. */
 export function propstat(status: number, properties: readonly string[]): string {
   if (properties.length === 0) return "";
   return `<D:propstat><D:prop>${properties.join("")}</D:prop>` +
-    `<D:status>HTTP/1.1 ${status} ${phrases[status]}</D:status></D:propstat>`;
+    `<D:status>HTTP/1.1 ${status} ${STATUS_CODES[status]}</D:status></D:propstat>`;
 }

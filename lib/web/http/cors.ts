@@ -17,14 +17,10 @@ export const preflightFields: ReplyFields = {
   "Access-Control-Max-Age": String(preflightSeconds),
 };
 
-const exposedFields = [...["Accept-Ranges", "Allow", "Content-Encoding", "Content-Length", "Content-Range", "DAV"], ...[
-  "ETag",
-  "Last-Modified",
-  "Location",
-  "Lock-Token",
-  "Repr-Digest",
-  "Retry-After",
-], ...["Ring-Copies", "X-OC-MTime"]].join(", ");
+const exposedFields = [
+  ...["Accept-Ranges", "Allow", "Content-Encoding", "Content-Length", "Content-Range", "DAV", "ETag"],
+  ...["Last-Modified", "Location", "Lock-Token", "Repr-Digest", "Retry-After", "Ring-Copies", "X-OC-MTime"],
+].join(", ");
 
 /** Lets the pages of `origin` read a reply. */
 export function corsFields(origin: string): ReplyFields {

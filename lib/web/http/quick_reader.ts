@@ -265,8 +265,7 @@ export class QuickReader {
     if (second !== this.#second) this.#date = new Date(second).toUTCString();
     this.#second = second;
     this.#version = version;
-    this.#kept.clear();
-    this.#keptBytes = 0;
+    this.forget();
   }
 
   #keep(head: string, encoded: EncodedReply): void {
@@ -331,13 +330,10 @@ const fieldNames: ReadonlySet<string> = new Set([
 ]);
 
 /** Further fields that clients send with a file. */
-const putFieldNames: ReadonlySet<string> = new Set([...[
-  "authorization",
-  "content-length",
-  "content-type",
-  "if-match",
-  "if-unmodified-since",
-], ...["last-modified", "x-oc-mtime"]]);
+const putFieldNames: ReadonlySet<string> = new Set([
+  ...["authorization", "content-length", "content-type", "if-match", "if-unmodified-since"],
+  ...["last-modified", "x-oc-mtime"],
+]);
 
 /**
  * Reads a request whose head, up to the empty line, is given in Latin-1. Returns `undefined` if the body is incomplete,

@@ -469,3 +469,8 @@ export function healthCheckOf({ method, url = "" }: WebRequest): HealthCheck | u
   const [path] = url.split("?", 1);
   return method === "GET" || method === "HEAD" ? healthChecks.find((check) => path === `/_ring/${check}`) : undefined;
 }
+
+/** The parameters in the query of a request. */
+export function paramsOf({ url }: { readonly url?: string | undefined }): URLSearchParams {
+  return new URLSearchParams(queryOf(url));
+}
