@@ -9,8 +9,9 @@
  * 2. A record is moved when it is written to, and all others in the background.
  * 3. Each record is moved in one transaction. So a crash leaves it in exactly one table.
  */
-import type { DatabaseSync, StatementSync } from "node:sqlite";
+import type { DatabaseSync } from "node:sqlite";
 import type { FileRecord } from "../ring/file_record.ts";
+import { systemClock } from "../runtime/clock.ts";
 import { isSha256 } from "../storage/body.ts";
 import { ifSpace } from "../storage/system/disk_error.ts";
 import { decodeRecord, hashColumn, readSound, RecordQuery } from "../storage/database/record_row.ts";
@@ -18,6 +19,7 @@ import { type FoundRow, RecordTable, storedIn } from "../storage/database/record
 import { type ScanOptions, StoreDamagedError } from "../storage/store.ts";
 import { type BucketRange, compareName, keptBody, sortKeyOf } from "../storage/store_rules.ts";
 import { Transactions } from "../storage/database/write_ahead_log.ts";
+import { hasTable, prepareAll, type Prepared } from "../storage/database/statements.ts";
 
 /** How many records are moved in one transaction, which takes some milliseconds. */
 const stepRecords = 64;
@@ -63,8 +65,7 @@ function renameOldTables(database: DatabaseSync): void {
 
 /** Whether a database has records of format 4. */
 export function hasOldTables(database: DatabaseSync): boolean {
-  const table = "SELECT 1 FROM sqlite_schema WHERE name = 'former_records'";
-  return database.prepare(table).get() !== undefined;
+  return hasTable(database, "former_records");
 }
 
 /** The store that is converted. */
@@ -74,27 +75,22 @@ export interface ConversionOptions {
   readonly isFull: () => boolean;
   /** Called after each transaction. */
   readonly onTransaction: () => void;
+  /** Stops the conversion. The next start continues it. */
+  readonly closed: AbortSignal;
 }
 
 /** The records of a store that is being converted, in the new table and in the old ones. */
 export class ConvertedRecords extends RecordTable {
+  /** Whether all records have been moved. */
+  isDone = false;
   readonly #database: DatabaseSync;
   readonly #old: OldRecords;
-  #isDone = false;
-  #isClosed = false;
-  /** Ends the pause between two transactions. */
-  #endPause: () => void = () => {};
   #running: Promise<void> | undefined;
 
   constructor(database: DatabaseSync) {
     super(database);
     this.#database = database;
     this.#old = new OldRecords(database);
-  }
-
-  /** Whether all records have been moved. */
-  get isDone(): boolean {
-    return this.#isDone;
   }
 
   /**
@@ -106,21 +102,15 @@ export class ConvertedRecords extends RecordTable {
     return this.#running ??= this.#convert(options).finally(() => this.#running = undefined);
   }
 
-  /** Stops the conversion. The next start continues it. */
-  close(): void {
-    this.#isClosed = true;
-    this.#endPause();
-  }
-
   override look(name: string): FileRecord | undefined {
     const record = super.look(name);
-    return record !== undefined || this.#isDone ? record : this.#old.look(name);
+    return record !== undefined || this.isDone ? record : this.#old.look(name);
   }
 
   /** Moves the record to the new table if necessary, as it is about to be replaced. */
   override find(name: string): FoundRow | undefined {
     const found = super.find(name);
-    const isMoved = storedIn(found) !== undefined || this.#isDone;
+    const isMoved = storedIn(found) !== undefined || this.isDone;
     if (isMoved || this.#old.look(name) === undefined) return found;
     this.#move(name);
     return super.find(name);
@@ -128,13 +118,13 @@ export class ConvertedRecords extends RecordTable {
 
   override scan(options: ScanOptions): FileRecord[] {
     const found = super.scan(options);
-    if (this.#isDone) return found;
+    if (this.isDone) return found;
     return [...found, ...this.#old.scan(options)].sort((a, b) => compareName(a.name, b.name)).slice(0, options.limit);
   }
 
   override readBucket(bucket: number, range: BucketRange): FileRecord[] {
     const found = super.readBucket(bucket, range);
-    if (this.#isDone) return found;
+    if (this.isDone) return found;
     return [...found, ...this.#old.readBucket(bucket, range)].map((record) => ({
       record,
       name: record.name,
@@ -144,40 +134,30 @@ export class ConvertedRecords extends RecordTable {
 
   override findByBody(sha256: string): string | undefined {
     const name = super.findByBody(sha256);
-    return name !== undefined || this.#isDone ? name : this.#old.findByBody(sha256);
+    return name !== undefined || this.isDone ? name : this.#old.findByBody(sha256);
   }
 
   override hasBody(sha256: string): boolean {
-    return super.hasBody(sha256) || (!this.#isDone && this.#old.readBody(sha256) !== undefined);
+    return super.hasBody(sha256) || (!this.isDone && this.#old.readBody(sha256) !== undefined);
   }
 
   override bodySize(sha256: string): number | undefined {
     const size = super.bodySize(sha256);
-    return size !== undefined || this.#isDone ? size : this.#old.readBody(sha256)?.length;
+    return size !== undefined || this.isDone ? size : this.#old.readBody(sha256)?.length;
   }
 
   override readBody(sha256: string): Uint8Array | undefined {
     const body = super.readBody(sha256);
-    return body !== undefined || this.#isDone ? body : this.#old.readBody(sha256);
+    return body !== undefined || this.isDone ? body : this.#old.readBody(sha256);
   }
 
   async #convert(options: ConversionOptions): Promise<void> {
-    while (!this.#isClosed && !this.#isDone) {
+    while (!options.closed.aborted && !this.isDone) {
       const startedAt = performance.now();
       if (options.isFull() || !this.#moveSome(options.transactions)) return;
       options.onTransaction();
-      await this.#pause(performance.now() - startedAt);
+      await systemClock.sleep(performance.now() - startedAt, options.closed);
     }
-  }
-
-  #pause(milliseconds: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = setTimeout(resolve, milliseconds);
-      this.#endPause = () => {
-        clearTimeout(timer);
-        resolve();
-      };
-    });
   }
 
   /** Moves some records. Returns whether there was space on the disk. */
@@ -189,7 +169,7 @@ export class ConvertedRecords extends RecordTable {
         if (names.length === 0) this.#dropOldTables();
         return names.length;
       }));
-    if (moved === 0) this.#isDone = true;
+    if (moved === 0) this.isDone = true;
     return moved !== undefined;
   }
 
@@ -208,55 +188,51 @@ export class ConvertedRecords extends RecordTable {
   }
 }
 
+const queries = {
+  look: `SELECT ${columns} FROM former_records WHERE name = ?`,
+  // Like `queries.scan` in `record_table.ts`.
+  scan: `
+    SELECT ${columns} FROM former_records
+    WHERE name >= max(?1, ?2) AND name < ?2 || CAST(x'FF' AS TEXT) AND name <> ?1
+      AND deleted <= ?3
+    ORDER BY name LIMIT ?4 + 0 OFFSET ?5`,
+};
+
+const statements = {
+  first: "SELECT name FROM former_records ORDER BY name LIMIT ?",
+  bucket: "SELECT name FROM former_records INDEXED BY records_by_bucket WHERE place = ?",
+  remove: "DELETE FROM former_records WHERE name = ?",
+  findByBody: "SELECT name FROM former_records WHERE sha256 = ? AND deleted = 0 LIMIT 1",
+  body: "SELECT bytes FROM former_bodies WHERE sha256 = ?",
+  nextBody: "SELECT rowid AS id, sha256, bytes FROM former_bodies WHERE rowid > ? ORDER BY rowid LIMIT 1",
+  removeBody: "DELETE FROM former_bodies WHERE sha256 = ?",
+};
+
 /** The records and small bodies that have not been moved yet. */
 class OldRecords {
-  readonly #look: RecordQuery;
-  readonly #first: StatementSync;
-  readonly #scan: RecordQuery;
-  readonly #bucket: StatementSync;
-  readonly #remove: StatementSync;
-  readonly #findByBody: StatementSync;
-  readonly #body: StatementSync;
-  readonly #nextBody: StatementSync;
-  readonly #removeBody: StatementSync;
+  readonly #queries: Prepared<typeof queries, RecordQuery>;
+  readonly #sql: Prepared<typeof statements>;
   /** The names in the bucket that was read last, sorted. Some may have been moved since. */
   #sorted: { readonly bucket: number; readonly names: readonly SortedName[] } | undefined;
 
   constructor(database: DatabaseSync) {
-    this.#look = new RecordQuery(database, `SELECT ${columns} FROM former_records WHERE name = ?`);
-    this.#first = database.prepare("SELECT name FROM former_records ORDER BY name LIMIT ?");
-    // Like `scanQuery` in `record_table.ts`.
-    this.#scan = new RecordQuery(
-      database,
-      `
-      SELECT ${columns} FROM former_records
-      WHERE name >= max(?1, ?2) AND name < ?2 || CAST(x'FF' AS TEXT) AND name <> ?1
-        AND deleted <= ?3
-      ORDER BY name LIMIT ?4 + 0 OFFSET ?5`,
-    );
-    this.#bucket = database.prepare("SELECT name FROM former_records INDEXED BY records_by_bucket WHERE place = ?");
-    this.#remove = database.prepare("DELETE FROM former_records WHERE name = ?");
-    this.#findByBody = database.prepare("SELECT name FROM former_records WHERE sha256 = ? AND deleted = 0 LIMIT 1");
-    this.#body = database.prepare("SELECT bytes FROM former_bodies WHERE sha256 = ?");
-    this.#nextBody = database.prepare(
-      "SELECT rowid AS id, sha256, bytes FROM former_bodies WHERE rowid > ? ORDER BY rowid LIMIT 1",
-    );
-    this.#removeBody = database.prepare("DELETE FROM former_bodies WHERE sha256 = ?");
+    this.#queries = prepareAll(queries, (sql) => new RecordQuery(database, sql));
+    this.#sql = prepareAll(statements, (sql) => database.prepare(sql));
   }
 
   look(name: string): FileRecord | undefined {
-    return decodeRecord(this.#look.get(name));
+    return decodeRecord(this.#queries.look.get(name));
   }
 
   scan({ prefix = "", after = "", limit, tombstones }: ScanOptions): FileRecord[] {
-    const read = (offset: number) => this.#scan.all(after, prefix, tombstones ? 1 : 0, limit, offset);
+    const read = (offset: number) => this.#queries.scan.all(after, prefix, tombstones ? 1 : 0, limit, offset);
     return readSound(limit, read, decodeRecord);
   }
 
   /** Reads records of a bucket in the order of their sort keys. */
   readBucket(bucket: number, { after, limit }: BucketRange): FileRecord[] {
     if (this.#sorted?.bucket !== bucket) {
-      const names = this.#bucket.all(bucket).map(({ name }) => ({
+      const names = this.#sql.bucket.all(bucket).map(({ name }) => ({
         name: String(name),
         sortKey: sortKeyOf(String(name)),
       }))
@@ -273,18 +249,18 @@ class OldRecords {
   }
 
   findByBody(sha256: string): string | undefined {
-    const name = this.#findByBody.get(Uint8Array.fromHex(sha256))?.name;
+    const name = this.#sql.findByBody.get(Uint8Array.fromHex(sha256))?.name;
     return typeof name === "string" ? name : undefined;
   }
 
   readBody(sha256: string): Uint8Array | undefined {
     if (!isSha256(sha256)) return undefined;
-    const bytes = this.#body.get(Uint8Array.fromHex(sha256))?.bytes;
+    const bytes = this.#sql.body.get(Uint8Array.fromHex(sha256))?.bytes;
     return bytes instanceof Uint8Array ? bytes : undefined;
   }
 
   firstNames(limit: number): string[] {
-    return this.#first.all(limit).map(({ name }) => String(name));
+    return this.#sql.first.all(limit).map(({ name }) => String(name));
   }
 
   /**
@@ -294,7 +270,7 @@ class OldRecords {
    */
   take(name: string): { readonly record: FileRecord; readonly body?: Uint8Array } | undefined {
     const record = this.look(name);
-    if (Number(this.#remove.run(name).changes) === 0) {
+    if (Number(this.#sql.remove.run(name).changes) === 0) {
       throw new StoreDamagedError(
         `The database is damaged: the record ${JSON.stringify(name)} cannot be found by its name`,
       );
@@ -304,14 +280,14 @@ class OldRecords {
     if (sha256 === undefined || this.findByBody(sha256) !== undefined) return { record };
     const body = this.readBody(sha256);
     if (body === undefined) return { record };
-    this.#removeBody.run(Uint8Array.fromHex(sha256));
+    this.#sql.removeBody.run(Uint8Array.fromHex(sha256));
     return { record, body };
   }
 
   /** Lists the remaining bodies. */
   *bodies(): Generator<{ readonly sha256: string; readonly bytes: Uint8Array }> {
     for (let last = 0;;) {
-      const { id, sha256, bytes } = this.#nextBody.get(last) ?? {};
+      const { id, sha256, bytes } = this.#sql.nextBody.get(last) ?? {};
       if (typeof id !== "number") return;
       last = id;
       const isBody = sha256 instanceof Uint8Array && bytes instanceof Uint8Array;

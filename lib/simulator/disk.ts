@@ -22,7 +22,6 @@ import type { PlaceRange, RecordWrite, SavedRing, StoredRing, WriteOutcome } fro
 import { BodyCleaner } from "../storage/body.ts";
 import { type ComparedStore, comparePage, pageDigests } from "../storage/compared_pages.ts";
 import { MemoryRecords } from "../storage/memory/memory_records.ts";
-import { MemoryVersions } from "../storage/memory/memory_versions.ts";
 import type { EndedVersion } from "../storage/store.ts";
 import { compareName, higherStamp, keptBody } from "../storage/store_rules.ts";
 
@@ -38,8 +37,7 @@ export function sha256(text: string | Uint8Array): string {
 export class Disk {
   #ring: SavedRing = { incarnation: 0, members: [], stampCeiling: stampZero };
   /** A simulation is too short for a version to expire. */
-  readonly #versions = new MemoryVersions({ date: () => 0 });
-  readonly #records = new MemoryRecords(undefined, this.#versions);
+  readonly #records = new MemoryRecords({ date: () => 0 });
   /** The part of a store that a comparison reads. */
   readonly compared: ComparedStore = {
     look: (name) => this.look(name),
@@ -103,7 +101,7 @@ export class Disk {
 
   /** The older versions of a file, the newest first. */
   versions(name: string): readonly EndedVersion[] {
-    return this.#versions.of(name);
+    return this.#records.versions.of(name);
   }
 
   load(): StoredRing {
@@ -240,7 +238,7 @@ export class Disk {
       const isChanged = this.look(name) !== previous;
       if (isChanged && !this.#unsynced.has(name)) this.#unsynced.set(name, previous);
       const isStored = outcome.outcome === "stored";
-      if (body !== undefined && (isStored || this.#versions.needsBody(sha256))) {
+      if (body !== undefined && (isStored || this.#records.versions.needsBody(sha256))) {
         this.#bodies.set(sha256, body);
       }
       const previousBody = isStored ? keptBody(outcome.previous) : undefined;
@@ -250,7 +248,7 @@ export class Disk {
     const outcomes = batch.map((write) => writeOne(write));
     this.#cleaner.noteCommit();
     this.#cleaner.noteWritten(batch, { outcomes, replaced });
-    this.#cleaner.release(this.#versions.takeDropped());
+    this.#cleaner.release(this.#records.versions.takeDropped());
     return outcomes;
   }
 }

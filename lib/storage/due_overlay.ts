@@ -3,10 +3,9 @@ import type { FileRecord } from "../ring/file_record.ts";
 import type { DueView, KnownRecords } from "../ring/repair/due_records.ts";
 import type { PrivateDueView } from "../ring/repair/private_due.ts";
 import type { ComparedStore } from "./compared_pages.ts";
-import { readPages } from "./pending_records.ts";
+import { type Choice, mergeNames, scanOverlaid } from "./pending_records.ts";
 import { type NameRange, SortedNames } from "./sorted_list.ts";
 import type { ScanOptions } from "./store.ts";
-import { compareName } from "./store_rules.ts";
 
 /** The due records of a node. */
 export interface DueViews {
@@ -14,9 +13,6 @@ export interface DueViews {
   readonly privateDue: PrivateDueView;
   readonly known: KnownRecords;
 }
-
-/** Returns the record of a name that counts; `own` is that of the disk. */
-type Choice = (name: string, own: FileRecord | undefined) => FileRecord | undefined;
 
 /** The records of one store, and the due ones. */
 export class DueOverlay {
@@ -57,41 +53,15 @@ export class DueOverlay {
 
   /** As `Store.scan`. */
   scan(options: ScanOptions, choose: Choice = (name, own) => this.#node.known.newest(name, own)): FileRecord[] {
-    const found: FileRecord[] = [];
-    for (const [name, own] of this.#merge(options)) {
-      const record = choose(name, own);
-      if (record === undefined || (record.deleted && !options.tombstones)) continue;
-      if (found.push(record) === options.limit) break;
-    }
-    return found;
-  }
-
-  /** The stored and the due names in their order, each with its stored record. */
-  *#merge(options: ScanOptions): Generator<[string, FileRecord | undefined]> {
-    const names = this.namesIn(options);
-    let due = names.next();
-    for (const own of readPages({ ...options, tombstones: true }, (page) => this.#store.scan(page))) {
-      for (; !due.done && compareName(due.value, own.name) <= 0; due = names.next()) {
-        if (due.value !== own.name) yield [due.value, undefined];
-      }
-      yield [own.name, own];
-    }
-    for (; !due.done; due = names.next()) yield [due.value, undefined];
+    return scanOverlaid(options, { read: (page) => this.#store.scan(page), names: this.namesIn(options), choose });
   }
 
   /** The due names with a prefix and after a name, in their order. */
   *namesIn(range: NameRange): Generator<string, void> {
     const { version } = this.#node.due;
     if (this.#sorted.version !== version) this.#sorted = { version, names: new SortedNames(this.#node.due.names) };
-    const site = this.#sorted.names.within(range);
-    let next = site.next();
-    for (const name of this.privateNamesIn(range)) {
-      for (; !next.done && compareName(next.value, name) <= 0; next = site.next()) {
-        if (next.value !== name) yield next.value;
-      }
-      yield name;
-    }
-    for (; !next.done; next = site.next()) yield next.value;
+    const names = this.#sorted.names.within(range);
+    for (const [name] of mergeNames(this.privateNamesIn(range), { names, nameOf: String })) yield name;
   }
 
   /** The same for the private due names alone. */

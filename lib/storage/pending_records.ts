@@ -63,22 +63,31 @@ export class PendingRecords {
 
   /** Lists records as {@linkcode Store.scan}; `read` lists the records in the database. */
   scan(options: ScanOptions, read: (options: ScanOptions) => FileRecord[]): FileRecord[] {
-    const { limit, tombstones } = options;
-    const found: FileRecord[] = [];
-    const placed = readPages({ ...options, tombstones: true }, read);
-    const pending = this.#names.within(options).map((name) => this.#records.get(name)).filter((one) =>
-      one !== undefined
-    );
-    for (const record of mergeNewest(placed, pending)) {
-      if (record.deleted && !tombstones) continue;
-      if (found.push(record) === limit) break;
-    }
-    return found;
+    const choose: Choice = (name, own) => newerOf(own, this.#records.get(name));
+    return scanOverlaid(options, { read, names: this.#names.within(options), choose });
   }
 }
 
+/** Returns the record of a name that counts; `own` is that of the disk. */
+export type Choice = (name: string, own: FileRecord | undefined) => FileRecord | undefined;
+
+/** Lists records as {@linkcode Store.scan}: those that `read` lists, and those of further `names`. */
+export function scanOverlaid(
+  options: ScanOptions,
+  { read, names, choose }: { read: (options: ScanOptions) => FileRecord[]; names: Iterator<string>; choose: Choice },
+): FileRecord[] {
+  const found: FileRecord[] = [];
+  const stored = readPages({ ...options, tombstones: true }, read);
+  for (const [name, own] of mergeNames(stored, { names, nameOf: ({ name }) => name })) {
+    const record = choose(name, own);
+    if (record === undefined || (record.deleted && !options.tombstones)) continue;
+    if (found.push(record) === options.limit) break;
+  }
+  return found;
+}
+
 /** Reads all pages of a list. */
-export function* readPages(options: ScanOptions, read: (options: ScanOptions) => FileRecord[]): Generator<FileRecord> {
+function* readPages(options: ScanOptions, read: (options: ScanOptions) => FileRecord[]): Generator<FileRecord> {
   for (let { after = "", limit } = options;;) {
     const page = read({ ...options, after, limit });
     yield* page;
@@ -89,15 +98,18 @@ export function* readPages(options: ScanOptions, read: (options: ScanOptions) =>
   }
 }
 
-/** Merges two lists in the order of their names. If both have a record with the same name, keeps only the newer one. */
-function* mergeNewest(a: Iterator<FileRecord, void>, b: Iterator<FileRecord, void>): Generator<FileRecord> {
-  let [left, right] = [a.next(), b.next()];
-  while (!left.done || !right.done) {
-    const order = left.done ? 1 : right.done ? -1 : compareName(left.value.name, right.value.name);
-    const [first, second] = [order <= 0 && left.value, order >= 0 && right.value];
-    const newest = newerOf(first || undefined, second || undefined);
-    if (newest !== undefined) yield newest;
-    if (order <= 0) left = a.next();
-    if (order >= 0) right = b.next();
+/** Merges items with further names, both in the order of names. Yields each name once, with its item if it has one. */
+export function* mergeNames<Item>(
+  items: Iterable<Item>,
+  { names, nameOf }: { readonly names: Iterator<string>; readonly nameOf: (item: Item) => string },
+): Generator<[string, Item | undefined]> {
+  let next = names.next();
+  for (const item of items) {
+    const name = nameOf(item);
+    for (; !next.done && compareName(next.value, name) <= 0; next = names.next()) {
+      if (next.value !== name) yield [next.value, undefined];
+    }
+    yield [name, item];
   }
+  for (; !next.done; next = names.next()) yield [next.value, undefined];
 }

@@ -117,9 +117,10 @@ Deno.test("a restarted and a new server know which files have lost versions", pe
   const untilGapsAreKnown = async (store: Store | undefined) => {
     assert(store);
     const isKnown = () =>
-      store.mayLack(stores[0]?.versionsFrom ?? Infinity, "dump") && !store.mayLack(deletedAt, "page");
+      store.retention.mayLack(stores[0]?.versionsFrom ?? Infinity, "dump") &&
+      !store.retention.mayLack(deletedAt, "page");
     await eventually(isKnown, { what: "gaps of single files" });
-    assert(store.mayLack(deletedAt, "photo"));
+    assert(store.retention.mayLack(deletedAt, "photo"));
   };
   await untilGapsAreKnown(stores[2]);
   // A server that is still catching up would tell the new one only its earlier gaps.

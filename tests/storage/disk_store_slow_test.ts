@@ -2,7 +2,7 @@ import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { createHash } from "node:crypto";
 import { openSqlite } from "../../lib/runtime/system/sqlite.ts";
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
-import { bodyQuery, scanQuery, sortKeysQuery, tombstonesQuery } from "../../lib/storage/database/record_table.ts";
+import { queries, statements } from "../../lib/storage/database/record_table.ts";
 import { deltasFormat } from "../../lib/storage/database/schema.ts";
 import type { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
@@ -267,20 +267,24 @@ testInDirectory("DiskStore copies its log before the copy needs more space than 
 
 for (
   const { what, query, plan } of [
-    { what: "the records of a body", query: bodyQuery, plan: "SEARCH records USING INDEX records_by_hash (<expr>=?)" },
+    {
+      what: "the records of a body",
+      query: statements.findByBody,
+      plan: "SEARCH records USING INDEX records_by_hash (<expr>=?)",
+    },
     {
       what: "the records of a bucket, in order,",
-      query: sortKeysQuery,
+      query: queries.sortKeys,
       plan: "SEARCH records USING INDEX records_by_place (place>? AND place<?)",
     },
     {
       what: "the records of a folder, in order,",
-      query: scanQuery,
+      query: queries.scan,
       plan: "SEARCH records USING INDEX records_by_name (name>? AND name<?)",
     },
     {
       what: "the oldest tombstones",
-      query: tombstonesQuery,
+      query: queries.tombstones,
       plan: "SEARCH records USING INDEX deleted_by_stamp (stamp<?)",
     },
   ]

@@ -10,7 +10,7 @@ const names = Array.from({ length: 3 * max }, (_, n) => `${n}`);
 const oldFiles = names.map((name) => ({ record: recordOf(name, { stamp: 1, body: bytesOf(1) }) }));
 
 Deno.test("MemoryRecords remembers a limited number of dropped tombstones", () => {
-  const records = new MemoryRecords(max);
+  const records = new MemoryRecords({ keepMs: 0 }, max);
   const context = { hasBody: () => true, hasSpaceFor: () => true };
   for (const name of names) {
     records.write(tombstone(name, 2), context);

@@ -224,7 +224,7 @@ for (const isOlderRelease of [false, true]) {
       database.exec("UPDATE server SET versions_from = versions_from + 1");
     }
     await visit(directory, (store) => {
-      assertEquals(["photo1", "other"].map((name) => store.mayLack(ended, name)), [true, isOlderRelease]);
+      assertEquals(["photo1", "other"].map((name) => store.retention.mayLack(ended, name)), [true, isOlderRelease]);
     });
   });
 }

@@ -452,7 +452,7 @@ export function testVersions(testWithStore: StoreTest): void {
     for (let n = 0; n < 60; n++) files.put("log", 2000);
     assertEquals(store.versions({ name: "letter", limit: 1 }).length, 2);
     assert(store.versionBytes < 45_000, `${store.versionBytes} bytes`);
-    assertEquals(["letter", "log"].map((name) => store.mayLack(now + 3, name)), [false, true]);
+    assertEquals(["letter", "log"].map((name) => store.retention.mayLack(now + 3, name)), [false, true]);
   });
 
   testWithQuota("does not count the versions that a rename leaves", (store, files) => {
@@ -628,7 +628,7 @@ export function testVersions(testWithStore: StoreTest): void {
         pass(30_000);
         await write(3);
         assertEquals(kept(), [1, 1]);
-        assert(!store.mayLack(now + 2, "a") && store.versionsFrom <= now);
+        assert(!store.retention.mayLack(now + 2, "a") && store.versionsFrom <= now);
       }
       // The clock may have been behind until the last jump.
       pass(29 * dayMs);
@@ -637,7 +637,7 @@ export function testVersions(testWithStore: StoreTest): void {
       pass(2 * dayMs);
       await write(5);
       assertEquals(kept(), [0, 0]);
-      assert(store.mayLack(now + 2, "a"));
+      assert(store.retention.mayLack(now + 2, "a"));
     },
     { versions: twoClocks },
   );
@@ -648,7 +648,7 @@ export function testVersions(testWithStore: StoreTest): void {
     await store.sync();
     assertEquals(store.versions({ limit: 9 }), []);
     assertEquals(store.hasBody(first.record.sha256), false);
-    assertEquals(store.versionsExpired, now);
+    assertEquals(store.retention.oldest, now);
   }, { versions: { keepMs: 0, date: () => now, evenMs: evenMsDefault } });
 
   testWithStore("stores the field `more`, but leaves it out of the digests, as older servers drop it", (store) => {

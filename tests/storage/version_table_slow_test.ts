@@ -293,8 +293,8 @@ Deno.test({
     await fill(store);
     loseBody(sha256Of(bytesOf(100, 4)));
     await scrub(store);
-    assert(!store.mayLack(now + 4, "a"));
+    assert(!store.retention.mayLack(now + 4, "a"));
     store.dropLost(sha256Of(bytesOf(100, 4)));
-    assertEquals([store.mayLack(now + 4, "a"), store.mayLack(now + 4, "b")], [true, false]);
+    assertEquals([store.retention.mayLack(now + 4, "a"), store.retention.mayLack(now + 4, "b")], [true, false]);
   },
 });

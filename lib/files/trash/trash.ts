@@ -202,8 +202,8 @@ export class Trash {
   #keptCopy(record: FileRecord, deletion: FileRecord): DeletedFile | undefined {
     return this.#past.read((store) => {
       const ended = store.endOf(record) ?? 0;
-      const isKept = ended > store.versionsExpired && hasReplaced(store, deletion, record);
-      return isKept ? { record, deletion, until: Math.floor(ended + store.keepMs) } : undefined;
+      const isKept = ended > store.retention.oldest && hasReplaced(store, deletion, record);
+      return isKept ? { record, deletion, until: Math.floor(ended + store.retention.keepMs) } : undefined;
     });
   }
 

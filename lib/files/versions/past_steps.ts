@@ -14,7 +14,7 @@ import type { Store } from "../../storage/store.ts";
 import type { PastFile } from "../past.ts";
 
 /** The methods of a store that tell which versions may have been dropped. */
-type KeptVersions = Pick<Store, "replacedAt" | "mayLack" | "versionsFrom">;
+type KeptVersions = Pick<Store, "replacedAt" | "retention" | "versionsFrom">;
 
 type UndoStore = KeptVersions & Pick<Store, "look" | "scan" | "recordsOf">;
 
@@ -49,7 +49,7 @@ export function fileAt(store: KeptVersions, records: readonly FileRecord[], at: 
   if (at >= store.versionsFrom || index === 0) return then ?? "missing";
   if (next === undefined) return "forgotten";
   const isKnown = then === undefined
-    ? !next.deleted && !store.mayLack(Math.min(at, stampMillis(next.stamp)), next.name)
+    ? !next.deleted && !store.retention.mayLack(Math.min(at, stampMillis(next.stamp)), next.name)
     : at < (store.replacedAt(then) ?? 0) || hasReplaced(store, next, then);
   return isKnown ? then ?? "missing" : "forgotten";
 }
@@ -153,7 +153,7 @@ export function undoStep(
   }
   // If the first write was a deletion, there was a file before it, which may have been purged.
   const isLost = before === undefined
-    ? first.deleted || store.mayLack(stampMillis(first.stamp), record.name)
+    ? first.deleted || store.retention.mayLack(stampMillis(first.stamp), record.name)
     : !hasReplaced(store, first, before);
   if (isLost) {
     return { item: record.name, replaces: fileIn(current)?.stamp ?? "", lost: true };
@@ -186,7 +186,7 @@ export function hasReplaced(store: KeptVersions, record: FileRecord, version: Fi
   // The end is later if this server has received the record late.
   if (end !== undefined && end >= moment) return true;
   // `ring gc` ends a tombstone without a record that replaces it.
-  return (end === undefined || version.deleted === true) && !store.mayLack(moment, record.name);
+  return (end === undefined || version.deleted === true) && !store.retention.mayLack(moment, record.name);
 }
 
 /**

@@ -11,8 +11,8 @@ import { fileAt } from "./past_steps.ts";
 /** The methods of a store that are about the past. */
 export type HistoryStore = Pick<
   Store,
-  | ("look" | "scan" | "versions" | "recordsOf" | "history" | "endOf" | "replacedAt" | "mayLack")
-  | ("versionsFrom" | "versionGaps" | "versionsExpired" | "keepsVersions" | "keepMs" | "droppedStamp" | "openBody")
+  | ("look" | "scan" | "versions" | "recordsOf" | "history" | "endOf" | "replacedAt" | "retention")
+  | ("versionsFrom" | "droppedStamp" | "openBody")
 >;
 
 /** How many records are read at a time, before other requests may run: each may have 100 versions. */

@@ -37,6 +37,9 @@ export interface FileWriterOptions extends NewBody {
  */
 export class FileWriter implements BodyWriter {
   isInterrupted = false;
+  isClosed = false;
+  /** How many bytes are in the file. */
+  writtenBytes = 0;
   readonly openWritten: () => WrittenBody;
   readonly #file: Deno.FsFile;
   readonly #options: FileWriterOptions;
@@ -46,9 +49,7 @@ export class FileWriter implements BodyWriter {
   /** The gathered bytes, which follow those in the file, and space for more. */
   #chunk: Uint8Array | undefined;
   #gatheredBytes = 0;
-  #writtenBytes = 0;
   #isKept = false;
-  #isOpen = true;
 
   constructor(file: Deno.FsFile, options: FileWriterOptions) {
     this.openWritten = options.openWritten;
@@ -57,22 +58,13 @@ export class FileWriter implements BodyWriter {
     this.#flusher = new Flusher(options.path);
   }
 
-  get isClosed(): boolean {
-    return !this.#isOpen;
-  }
-
-  /** How many bytes are in the file. */
-  get writtenBytes(): number {
-    return this.#writtenBytes;
-  }
-
   /** How many more bytes the file will get; infinite if that is unknown. */
   get missingBytes(): number {
-    return (this.#options.size ?? Infinity) - this.#writtenBytes;
+    return (this.#options.size ?? Infinity) - this.writtenBytes;
   }
 
   async write(bytes: Uint8Array): Promise<void> {
-    const hasSpace = this.#isOpen && !this.#options.attempts(this).next().done;
+    const hasSpace = !this.isClosed && !this.#options.attempts(this).next().done;
     if (!hasSpace) throw this.#fail(fullError("write a body"));
     const chunk = this.#chunk ??= this.#options.spareChunks?.take();
     if (chunk === undefined) return await this.#writeAll(bytes);
@@ -87,8 +79,8 @@ export class FileWriter implements BodyWriter {
 
   /** A copy of the bytes from `offset` on, if they are not in the file yet. */
   gatheredFrom(offset: number): Uint8Array | undefined {
-    if (offset < this.#writtenBytes) return undefined;
-    return this.#chunk?.slice(offset - this.#writtenBytes, this.#gatheredBytes);
+    if (offset < this.writtenBytes) return undefined;
+    return this.#chunk?.slice(offset - this.writtenBytes, this.#gatheredBytes);
   }
 
   /** Closes the writer even if it throws. An `abort` after that does nothing. */
@@ -106,10 +98,10 @@ export class FileWriter implements BodyWriter {
       // If the body exists already, it is replaced by the same bytes.
       if (sha256 !== emptySha256) {
         await this.#withSpace(() => this.#options.keep(sha256, this.#summer));
-        if (!this.#isOpen) throw new Error("Closed during the sync of its directory");
+        if (this.isClosed) throw new Error("Closed during the sync of its directory");
         this.#isKept = true;
       }
-      return { sha256, size: this.#writtenBytes };
+      return { sha256, size: this.writtenBytes };
     } catch (error) {
       throw this.#fail(error);
     } finally {
@@ -124,13 +116,13 @@ export class FileWriter implements BodyWriter {
 
   /** Closes the file, and removes it unless it was committed. */
   close(): void {
-    if (!this.#isOpen) return;
-    this.#isOpen = false;
+    if (this.isClosed) return;
+    this.isClosed = true;
     this.#file.close();
     this.#options.onClose();
     if (this.#isKept) return;
     ifFound(() => Deno.removeSync(this.#options.path));
-    if (this.#writtenBytes > 0) this.#options.onDiscard?.();
+    if (this.writtenBytes > 0) this.#options.onDiscard?.();
   }
 
   /** Appends bytes to the file: all that are gathered, if there are any. */
@@ -141,7 +133,7 @@ export class FileWriter implements BodyWriter {
     this.#summer.update(bytes);
     await written;
     this.#gatheredBytes = 0;
-    this.#writtenBytes += bytes.length;
+    this.writtenBytes += bytes.length;
     this.#flusher.noteGrowth(bytes.length);
     await giveWay();
   }
@@ -163,7 +155,7 @@ export class FileWriter implements BodyWriter {
       try {
         return await step();
       } catch (error) {
-        if (!this.#isOpen || !isFull(error)) throw error;
+        if (this.isClosed || !isFull(error)) throw error;
         failure = error;
       }
     }
@@ -172,7 +164,7 @@ export class FileWriter implements BodyWriter {
 
   /** Closes the writer, which frees its space, and returns the error to throw. */
   #fail(error: unknown): unknown {
-    if (!this.#isOpen) return new Error("Cannot write a body: its writer is closed");
+    if (this.isClosed) return new Error("Cannot write a body: its writer is closed");
     this.close();
     return diskError("write a body", error);
   }

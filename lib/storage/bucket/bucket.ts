@@ -180,7 +180,15 @@ export class Bucket {
       if (first.done) throw new TypeError("A body has at least one part");
       const { value: body } = first;
       if (size === undefined ? body.bytes.length === partBytes : size > partBytes) {
-        return await this.#putParts(key, { first: body, parts }, options);
+        return await this.#join(key, options, async (upload) => {
+          await upload.send(body);
+          let sent = body.bytes.length;
+          for await (const part of parts) {
+            await upload.send(part);
+            sent += part.bytes.length;
+          }
+          return sent;
+        });
       }
       // Fails if the body is longer than it should be.
       await parts.next();
@@ -243,22 +251,6 @@ export class Bucket {
       if (isMisread) return await writeAs(form === "bare" ? "quoted" : "bare");
       throw error;
     }
-  }
-
-  async #putParts(
-    key: string,
-    { first, parts }: { first: Body; parts: AsyncGenerator<Body, void, void> },
-    options: PutOptions,
-  ): Promise<BucketObject> {
-    return await this.#join(key, options, async (upload) => {
-      await upload.send(first);
-      let size = first.bytes.length;
-      for await (const part of parts) {
-        await upload.send(part);
-        size += part.bytes.length;
-      }
-      return size;
-    });
   }
 
   /** Makes an object from the parts that `send` sends. It returns their size. */

@@ -33,12 +33,10 @@ export interface UploadsOptions {
 /** The uploads to one key. */
 export class PartUploads {
   readonly #client: StoreClient;
-  readonly #key: string;
   readonly #options: UploadsOptions;
 
   constructor(client: StoreClient, options: UploadsOptions) {
     this.#client = client;
-    this.#key = options.key;
     this.#options = options;
   }
 
@@ -46,7 +44,7 @@ export class PartUploads {
   async begin(fields: ObjectFields): Promise<string> {
     const root = await this.#client.askXml({
       method: "POST",
-      key: this.#key,
+      key: this.#options.key,
       query: { uploads: "" },
       headers: this.#options.headersOf(fields),
     });
@@ -59,7 +57,7 @@ export class PartUploads {
     { number, bytes }: { readonly number: number; readonly bytes: Uint8Array },
   ): Promise<string> {
     const query = { partNumber: String(number), uploadId };
-    return await sendPart(this.#client, { method: "PUT", key: this.#key, query, body: bodyOf(bytes) });
+    return await sendPart(this.#client, { method: "PUT", key: this.#options.key, query, body: bodyOf(bytes) });
   }
 
   /** Lists up to 1,000 parts after a number. */
@@ -68,7 +66,7 @@ export class PartUploads {
     after: number,
   ): Promise<{ readonly parts: readonly StoredPart[]; readonly isTruncated: boolean }> {
     const query = { uploadId, "part-number-marker": String(after) };
-    const root = await this.#client.askXml({ method: "GET", key: this.#key, query });
+    const root = await this.#client.askXml({ method: "GET", key: this.#options.key, query });
     const parts = childElements(root).filter(({ name }) => name === "Part").map((part) => {
       const fields = fieldsOf(part);
       return {
@@ -88,14 +86,14 @@ export class PartUploads {
     condition: WriteCondition = {},
   ): Promise<string> {
     const body = listOfParts(parts);
-    const call = { method: "POST", key: this.#key, query: { uploadId }, body, answerMs: joinMs } as const;
+    const call = { method: "POST", key: this.#options.key, query: { uploadId }, body, answerMs: joinMs } as const;
     const root = await this.#options.writeIf(condition, (headers) => this.#client.askXml({ ...call, headers }));
     return etagIn(fieldsOf(root).get("ETag"));
   }
 
   /** Ends an upload, and deletes its parts. */
   async abort(uploadId: string): Promise<void> {
-    const call = { method: "DELETE", key: this.#key, query: { uploadId } } as const;
+    const call = { method: "DELETE", key: this.#options.key, query: { uploadId } } as const;
     await this.#client.ask(call, skip);
   }
 }

@@ -72,17 +72,15 @@ export interface StoreOptions {
 /** Sends requests to one store. */
 export class StoreConnection {
   readonly #endpoint: URL;
-  readonly #patience: Patience;
-  readonly #authority: string | undefined;
+  readonly #options: StoreOptions;
   readonly #line: StoreLine;
   #idle: OpenConnection[] = [];
   #isClosed = false;
 
-  constructor(endpoint: URL, { patience, authority, check }: StoreOptions) {
+  constructor(endpoint: URL, options: StoreOptions) {
     this.#endpoint = endpoint;
-    this.#patience = patience;
-    this.#authority = authority;
-    this.#line = new StoreLine(patience, async () => (await check()).close());
+    this.#options = options;
+    this.#line = new StoreLine(options.patience, async () => (await options.check()).close());
   }
 
   /** Ends the idle connections, and each other one after its answer. */
@@ -118,7 +116,7 @@ export class StoreConnection {
   }
 
   async #open(signal: AbortSignal | undefined): Promise<OpenConnection> {
-    const { connectMs, idleMs, keepMs } = this.#patience;
+    const { authority, patience: { connectMs, idleMs, keepMs } } = this.#options;
     const { protocol, hostname: host, port } = this.#endpoint;
     const isEncrypted = protocol === "https:";
     const hostname = host.replace(/^\[(.*)\]$/, "$1");
@@ -130,7 +128,6 @@ export class StoreConnection {
       const address = { host: hostname, port: Number(port) || (isEncrypted ? 443 : 80) };
       const tcp = await connectTcp({ ...address, signal: signals });
       tcp.setNoDelay(true);
-      const authority = this.#authority;
       const stream = isEncrypted ? await encrypt(tcp, { hostname, authority, signal: signals }) : tcp;
       const connection = new OpenConnection(stream, {
         idleMs,

@@ -6,6 +6,7 @@
  */
 import type { DatabaseSync } from "node:sqlite";
 import { Gaps, type MissingVersions } from "../versions/version_gaps.ts";
+import { hasTable } from "./statements.ts";
 
 /** The name in the row for the gap of all files. */
 const allFiles = "";
@@ -20,7 +21,9 @@ export class GapTable {
 
   /** Reads the gaps of a store that has every version since `versionsFrom`. */
   load(versionsFrom: number): Gaps {
-    const rows = this.#exists ? this.#database.prepare("SELECT name, 0.0 + until AS until FROM gaps").all() : [];
+    const rows = hasTable(this.#database, "gaps")
+      ? this.#database.prepare("SELECT name, 0.0 + until AS until FROM gaps").all()
+      : [];
     const files = rows.map(({ name, until }) => ({ name: String(name), until: Number(until) }));
     const gaps = new Gaps({ until: files.find(({ name }) => name === allFiles)?.until ?? versionsFrom, files });
     return gaps.completeFrom === versionsFrom ? gaps : new Gaps({ until: versionsFrom });
@@ -29,7 +32,7 @@ export class GapTable {
   /** Saves the gap of all files, and those of these names. */
   save(missing: MissingVersions, names: ReadonlySet<string>): void {
     const database = this.#database;
-    if (!this.#exists) {
+    if (!hasTable(this.#database, "gaps")) {
       if (names.size === 0) return;
       database.prepare("CREATE TABLE gaps (name TEXT PRIMARY KEY, until REAL NOT NULL) STRICT, WITHOUT ROWID").run();
     }
@@ -42,12 +45,7 @@ export class GapTable {
 
   /** Saves all gaps, in the place of the saved ones. */
   replace(missing: MissingVersions): void {
-    if (this.#exists) this.#database.prepare("DELETE FROM gaps").run();
+    if (hasTable(this.#database, "gaps")) this.#database.prepare("DELETE FROM gaps").run();
     this.save(missing, new Set(missing.all.list().files.map(({ name }) => name)));
-  }
-
-  /** Not remembered, as the transaction that makes the table may be rolled back. */
-  get #exists(): boolean {
-    return this.#database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'gaps'").get() !== undefined;
   }
 }

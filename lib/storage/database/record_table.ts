@@ -40,6 +40,7 @@ import {
   RecordTotals,
   sortKeyOf,
 } from "../store_rules.ts";
+import { prepareAll, type Prepared } from "./statements.ts";
 
 export { checksumOf, type StoredRecord } from "./record_row.ts";
 
@@ -80,19 +81,6 @@ const namesFrom = "name >= max(?1, ?2, char(2)) AND name <> ?1";
 /** The end of the names with the prefix ?2: UTF-8 does not have the byte 0xFF. */
 const prefixEnd = "?2 || CAST(x'FF' AS TEXT)";
 
-/**
- * The records with the prefix ?2 and after the name ?1. With a plain `LIMIT ?4` SQLite would plan the query again for
- * each limit, which takes ten times as long as the query.
- */
-export const scanQuery = `
-  SELECT ${columns} FROM records INDEXED BY records_by_name
-  WHERE ${namesFrom} AND name < ${prefixEnd} AND deleted <= ?3
-  ORDER BY name LIMIT ?4 + 0 OFFSET ?5`;
-
-const countQuery = `
-  SELECT count(*) AS files, coalesce(sum(size), 0) AS bytes FROM records INDEXED BY records_by_name
-  WHERE ${namesFrom} AND name < ${prefixEnd} AND deleted = 0`;
-
 /** How many names one step of a search reads, which takes some milliseconds, and how many files it returns at most. */
 const searchedNames = 20_000;
 const foundFiles = 1000;
@@ -100,106 +88,22 @@ const foundFiles = 1000;
 /** How many names it reads if it needs their rows, too, and how many it passes to a filter at once. */
 const searchedRows = 2000;
 
-/** The last name that one step of a search reads. */
-const lastNameQuery = `
-  SELECT name FROM records INDEXED BY records_by_name
-  WHERE ${namesFrom} AND name < ${prefixEnd}
-  ORDER BY name LIMIT 1 OFFSET ?3 - 1`;
-
-/**
- * The files with the text ?3 in their names, up to the name ?4 if there is one. SQLite reads the other names from the
- * index, without their rows. If there are texts ?6 and ?7, the facts must have one of them.
- */
-const searchQuery = `
-  SELECT ${columns} FROM records INDEXED BY records_by_name
-  WHERE ${namesFrom} AND name <= ifnull(?4, ${prefixEnd})
-    AND instr(lower(name), ?3) AND deleted = 0 AND (?6 IS NULL OR instr(more, ?6) OR instr(more, ?7))
-  ORDER BY name LIMIT ?5 + 0`;
-
-/** The next ?3 names, from the index alone. One text with a line for each is much faster to read than many rows. */
-const linesQuery = `
-  SELECT CAST(group_concat(name, char(10)) AS BLOB) AS bytes, count(*) AS count FROM (
-    SELECT name FROM records INDEXED BY records_by_name
-    WHERE ${namesFrom} AND name < ${prefixEnd} ORDER BY name LIMIT ?3 + 0
-  )`;
-
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
-
-/** The first ?2 files whose names are in the JSON array ?1. */
-const namedQuery = `
-  SELECT ${columns} FROM records INDEXED BY records_by_name
-  WHERE name IN (SELECT value FROM json_each(?1)) AND deleted = 0 ORDER BY name LIMIT ?2 + 0`;
-
-/** The records after a sort key and name, and before another sort key. */
-export const sortKeysQuery = `
-  SELECT ${columns} FROM records INDEXED BY records_by_place
-  WHERE (place, name) > (?1, ?2) AND place < ?3 ORDER BY place, name LIMIT ?4 + 0 OFFSET ?5`;
-
-/**
- * A page of rows, with the names that are in the table. Without the join SQLite would return the names from the index,
- * which hides damage in the table. All versions of a file have the same name, so a page always has all rows of its last
- * name.
- */
-const pageQuery = `
-  SELECT ${columns} FROM (
-    SELECT id AS row, name AS indexed FROM records WHERE name > ?1 AND name <= (
-      SELECT max(name) FROM (SELECT name FROM records WHERE name > ?1 ORDER BY name LIMIT ?2 + 0)
-    )
-  ) CROSS JOIN records ON id = row ORDER BY indexed`;
-
-/** The oldest tombstones that may be dropped. */
-export const tombstonesQuery = `
-  SELECT ${columns} FROM records
-  WHERE deleted = 1 AND stamp <= ? AND instr(ifnull(more, ''), '${privateFact}') = 0
-  ORDER BY stamp, name LIMIT ? + 0 OFFSET ?`;
 
 /** Selects the records with the body ?1. */
 export const withBody = "substr(sha256, 1, 6) = substr(?1, 1, 6) AND sha256 = ?1 AND deleted = 0";
 
-/** The records with the body ?1, the one that holds it first. */
-export const bodyQuery = `
-  SELECT id, name FROM records WHERE ${withBody} ORDER BY (body IS NULL), id LIMIT 1`;
-
 /** Selects the row that holds the body ?1. */
 const holder = `FROM records WHERE ${withBody} AND (body IS NULL) = 0`;
 
-/**
- * The newest other record with the same body. So if the copies are deleted one after the other, the body moves only
- * once.
- */
-const heirQuery = `
-  SELECT id FROM records WHERE ${withBody} AND id <> ?2
-  ORDER BY (body IS NULL) DESC, id DESC LIMIT 1`;
-
 /** How many hashes one step of the search for missing bodies reads, which takes some milliseconds. */
 const searchedHashes = 1000;
-
-/**
- * Reads the beginnings of the next hashes after ?1 from the index. Returns the last one, and those of small bodies that
- * no row holds. It reads a row only if the index has no holder for its hash.
- */
-const unheldQuery = `
-  WITH hashes AS MATERIALIZED (
-    SELECT substr(sha256, 1, 6) AS start, min(body IS NULL) AS unheld, id
-    FROM records INDEXED BY records_by_hash WHERE deleted = 0 AND substr(sha256, 1, 6) > ?1
-    GROUP BY substr(sha256, 1, 6) ORDER BY substr(sha256, 1, 6) LIMIT ${searchedHashes}
-  )
-  SELECT (SELECT max(start) FROM hashes) AS last, (
-    SELECT group_concat(hex(sha256)) FROM hashes CROSS JOIN records USING (id)
-    WHERE unheld AND size BETWEEN 1 AND ${inlineBytesMax}
-  ) AS unheld`;
 
 /** Finds the row ?1 only if every index has it under the right key. */
 const indexedQuery = (byState: string) => `
   SELECT 1 FROM records INDEXED BY ${byState} AND id = ?1
     AND EXISTS (SELECT 1 FROM records INDEXED BY records_by_name WHERE name = ?2 AND id = ?1)
     AND EXISTS (SELECT 1 FROM records INDEXED BY records_by_place WHERE place = ?3 AND id = ?1)`;
-const indexedFileQuery = indexedQuery(
-  "records_by_hash WHERE substr(sha256, 1, 6) = ?4 AND (body IS NULL) IN (0, 1) AND deleted = 0",
-);
-const indexedTombstoneQuery = indexedQuery("deleted_by_stamp WHERE stamp = ?4 AND deleted = 1");
-/** A version of a tombstone is in neither of those two indexes (`schema.ts`). */
-const indexedTombstoneVersionQuery = indexedQuery("records_by_name WHERE name = ?2");
 
 export const insertStatement = `
   INSERT INTO records
@@ -212,48 +116,134 @@ const changes = `
 
 const indexes = ["records_by_name", "records_by_place", "records_by_hash", "deleted_by_stamp"];
 
+/** The statements that read whole records. */
+export const queries = {
+  find: `SELECT ${columns} FROM records WHERE name = ?`,
+  findWithBody: `SELECT ${columns}, iif(size <= ${aheadBytesMax}, body, NULL) FROM records WHERE name = ?`,
+  /**
+   * The records with the prefix ?2 and after the name ?1. With a plain `LIMIT ?4` SQLite would plan the query again for
+   * each limit, which takes ten times as long as the query.
+   */
+  scan: `
+    SELECT ${columns} FROM records INDEXED BY records_by_name
+    WHERE ${namesFrom} AND name < ${prefixEnd} AND deleted <= ?3
+    ORDER BY name LIMIT ?4 + 0 OFFSET ?5`,
+  /**
+   * The files with the text ?3 in their names, up to the name ?4 if there is one. SQLite reads the other names from the
+   * index, without their rows. If there are texts ?6 and ?7, the facts must have one of them.
+   */
+  search: `
+    SELECT ${columns} FROM records INDEXED BY records_by_name
+    WHERE ${namesFrom} AND name <= ifnull(?4, ${prefixEnd})
+      AND instr(lower(name), ?3) AND deleted = 0 AND (?6 IS NULL OR instr(more, ?6) OR instr(more, ?7))
+    ORDER BY name LIMIT ?5 + 0`,
+  /** The first ?2 files whose names are in the JSON array ?1. */
+  named: `
+    SELECT ${columns} FROM records INDEXED BY records_by_name
+    WHERE name IN (SELECT value FROM json_each(?1)) AND deleted = 0 ORDER BY name LIMIT ?2 + 0`,
+  /** The records after a sort key and name, and before another sort key. */
+  sortKeys: `
+    SELECT ${columns} FROM records INDEXED BY records_by_place
+    WHERE (place, name) > (?1, ?2) AND place < ?3 ORDER BY place, name LIMIT ?4 + 0 OFFSET ?5`,
+  /** The oldest tombstones that may be dropped. */
+  tombstones: `
+    SELECT ${columns} FROM records
+    WHERE deleted = 1 AND stamp <= ? AND instr(ifnull(more, ''), '${privateFact}') = 0
+    ORDER BY stamp, name LIMIT ? + 0 OFFSET ?`,
+  /**
+   * A page of rows, with the names that are in the table. Without the join SQLite would return the names from the index,
+   * which hides damage in the table. All versions of a file have the same name, so a page always has all rows of its last
+   * name.
+   */
+  page: `
+    SELECT ${columns} FROM (
+      SELECT id AS row, name AS indexed FROM records WHERE name > ?1 AND name <= (
+        SELECT max(name) FROM (SELECT name FROM records WHERE name > ?1 ORDER BY name LIMIT ?2 + 0)
+      )
+    ) CROSS JOIN records ON id = row ORDER BY indexed`,
+  withBody: `SELECT ${columns} FROM records WHERE ${withBody} ORDER BY place < 0 LIMIT ${pageRecordsMax}`,
+  sizeByRecord: `SELECT ${columns} FROM records WHERE ${withBody} LIMIT 1`,
+};
+
+export const statements = {
+  isInRow: "SELECT 1 FROM records WHERE id = ? AND name = ? AND stamp = ?",
+  count: `
+    SELECT count(*) AS files, coalesce(sum(size), 0) AS bytes FROM records INDEXED BY records_by_name
+    WHERE ${namesFrom} AND name < ${prefixEnd} AND deleted = 0`,
+  /** The last name that one step of a search reads. */
+  lastName: `
+    SELECT name FROM records INDEXED BY records_by_name
+    WHERE ${namesFrom} AND name < ${prefixEnd}
+    ORDER BY name LIMIT 1 OFFSET ?3 - 1`,
+  /** The next ?3 names, from the index alone. One text with a line for each is much faster to read than many rows. */
+  lines: `
+    SELECT CAST(group_concat(name, char(10)) AS BLOB) AS bytes, count(*) AS count FROM (
+      SELECT name FROM records INDEXED BY records_by_name
+      WHERE ${namesFrom} AND name < ${prefixEnd} ORDER BY name LIMIT ?3 + 0
+    )`,
+  insert: insertStatement,
+  update: `UPDATE records SET ${changes} WHERE id = ?1`,
+  updateWithBody: `UPDATE records SET ${changes}, body = ?10 WHERE id = ?1`,
+  remove: "DELETE FROM records WHERE name = ?",
+  removeRow: "DELETE FROM records WHERE id = ?",
+  indexedFile: indexedQuery(
+    "records_by_hash WHERE substr(sha256, 1, 6) = ?4 AND (body IS NULL) IN (0, 1) AND deleted = 0",
+  ),
+  indexedTombstone: indexedQuery("deleted_by_stamp WHERE stamp = ?4 AND deleted = 1"),
+  /** A version of a tombstone is in neither of those two indexes (`schema.ts`). */
+  indexedTombstoneVersion: indexedQuery("records_by_name WHERE name = ?2"),
+  /** The records with the body ?1, the one that holds it first. */
+  findByBody: `
+    SELECT id, name FROM records WHERE ${withBody} ORDER BY (body IS NULL), id LIMIT 1`,
+  /**
+   * Reads the beginnings of the next hashes after ?1 from the index. Returns the last one, and those of small bodies that
+   * no row holds. It reads a row only if the index has no holder for its hash.
+   */
+  unheld: `
+    WITH hashes AS MATERIALIZED (
+      SELECT substr(sha256, 1, 6) AS start, min(body IS NULL) AS unheld, id
+      FROM records INDEXED BY records_by_hash WHERE deleted = 0 AND substr(sha256, 1, 6) > ?1
+      GROUP BY substr(sha256, 1, 6) ORDER BY substr(sha256, 1, 6) LIMIT ${searchedHashes}
+    )
+    SELECT (SELECT max(start) FROM hashes) AS last, (
+      SELECT group_concat(hex(sha256)) FROM hashes CROSS JOIN records USING (id)
+      WHERE unheld AND size BETWEEN 1 AND ${inlineBytesMax}
+    ) AS unheld`,
+  hasBody: `SELECT 1 ${holder}`,
+  bodySize: `SELECT length(body) AS size ${holder}`,
+  body: `SELECT body ${holder}`,
+  heldBody: `SELECT id = ?2 AS isOwn, iif(id = ?2, body, NULL) AS body ${holder}`,
+  bodyOfRow: "SELECT body FROM records WHERE id = ?1",
+  bodyIfInRow: "SELECT body FROM records WHERE id = ?1 AND sha256 = ?2",
+  holdsBody: "SELECT 1 FROM records WHERE id = ? AND body IS NOT NULL",
+  isOnlyHolder: `SELECT min(id = ?2) AS isOnly ${holder}`,
+  /**
+   * The newest other record with the same body. So if the copies are deleted one after the other, the body moves only
+   * once.
+   */
+  heir: `
+    SELECT id FROM records WHERE ${withBody} AND id <> ?2
+    ORDER BY (body IS NULL) DESC, id DESC LIMIT 1`,
+  moveBody: `
+    UPDATE records SET body = (SELECT body FROM records WHERE id = ?1)
+    WHERE id = ?2 AND body IS NULL`,
+  restoreBody: `
+    UPDATE records SET body = ?2 WHERE body IS NULL AND id = (
+      SELECT id FROM records WHERE ${withBody} ORDER BY (body IS NULL), id LIMIT 1
+    )`,
+  mendBody: `UPDATE records SET body = ?2 WHERE id IN (SELECT id ${holder})`,
+  removeBody: `UPDATE records SET body = NULL WHERE id IN (SELECT id ${holder})`,
+  totals: "SELECT * FROM server",
+  saveTotals: `
+    UPDATE server SET files = ?, bytes = ?, digest = ?, buckets = ?, highest_stamp = ?,
+      version_bytes = ?, versions_from = ?`,
+};
+
 /** Reads and writes records. Every write needs a transaction of the caller. */
 export class RecordTable {
-  readonly #find: RecordQuery;
-  readonly #findWithBody: RecordQuery;
-  readonly #isInRow: StatementSync;
-  readonly #scan: RecordQuery;
-  readonly #count: StatementSync;
-  readonly #lastName: StatementSync;
-  readonly #search: RecordQuery;
-  readonly #lines: StatementSync;
-  readonly #named: RecordQuery;
-  readonly #sortKeys: RecordQuery;
-  readonly #tombstones: RecordQuery;
-  readonly #page: RecordQuery;
-  readonly #insert: StatementSync;
-  readonly #update: StatementSync;
-  readonly #updateWithBody: StatementSync;
-  readonly #remove: StatementSync;
-  readonly #removeRow: StatementSync;
+  readonly #queries: Prepared<typeof queries, RecordQuery>;
+  readonly #sql: Prepared<typeof statements>;
   readonly #reindex: readonly StatementSync[];
-  readonly #indexedFile: StatementSync;
-  readonly #indexedTombstone: StatementSync;
-  readonly #indexedTombstoneVersion: StatementSync;
-  readonly #findByBody: StatementSync;
-  readonly #withBody: RecordQuery;
-  readonly #sizeByRecord: RecordQuery;
-  readonly #unheld: StatementSync;
-  readonly #hasBody: StatementSync;
-  readonly #bodySize: StatementSync;
-  readonly #body: StatementSync;
-  readonly #heldBody: StatementSync;
-  readonly #bodyOfRow: StatementSync;
-  readonly #bodyIfInRow: StatementSync;
-  readonly #holdsBody: StatementSync;
-  readonly #isOnlyHolder: StatementSync;
-  readonly #heir: StatementSync;
-  readonly #moveBody: StatementSync;
-  readonly #restoreBody: StatementSync;
-  readonly #mendBody: StatementSync;
-  readonly #removeBody: StatementSync;
-  readonly #totals: StatementSync;
-  readonly #saveTotals: StatementSync;
   /** The rows of records that were read last: their bodies are often read next. */
   readonly #bodyRows = new BoundedMap<string, bigint>(bodyRowsMax);
   /** The names of the last damaged rows that were removed. */
@@ -264,67 +254,17 @@ export class RecordTable {
   #readsAhead = false;
 
   constructor(database: DatabaseSync) {
-    this.#find = new RecordQuery(database, `SELECT ${columns} FROM records WHERE name = ?`);
-    this.#findWithBody = new RecordQuery(
-      database,
-      `SELECT ${columns}, iif(size <= ${aheadBytesMax}, body, NULL) FROM records WHERE name = ?`,
-    );
-    this.#isInRow = database.prepare("SELECT 1 FROM records WHERE id = ? AND name = ? AND stamp = ?");
-    this.#scan = new RecordQuery(database, scanQuery);
-    this.#count = database.prepare(countQuery);
-    this.#lastName = database.prepare(lastNameQuery);
-    this.#search = new RecordQuery(database, searchQuery);
-    this.#lines = database.prepare(linesQuery);
-    this.#named = new RecordQuery(database, namedQuery);
-    this.#sortKeys = new RecordQuery(database, sortKeysQuery);
-    this.#tombstones = new RecordQuery(database, tombstonesQuery);
-    this.#page = new RecordQuery(database, pageQuery);
-    this.#insert = database.prepare(insertStatement);
-    this.#update = database.prepare(`UPDATE records SET ${changes} WHERE id = ?1`);
-    this.#updateWithBody = database.prepare(`UPDATE records SET ${changes}, body = ?10 WHERE id = ?1`);
-    this.#remove = database.prepare("DELETE FROM records WHERE name = ?");
-    this.#removeRow = database.prepare("DELETE FROM records WHERE id = ?");
+    this.#queries = prepareAll(queries, (sql) => new RecordQuery(database, sql));
+    this.#sql = prepareAll(statements, (sql) => database.prepare(sql));
     this.#reindex = indexes.map((index) => database.prepare(`REINDEX ${index}`));
-    this.#indexedFile = database.prepare(indexedFileQuery);
-    this.#indexedTombstone = database.prepare(indexedTombstoneQuery);
-    this.#indexedTombstoneVersion = database.prepare(indexedTombstoneVersionQuery);
-    this.#findByBody = database.prepare(bodyQuery);
-    this.#withBody = new RecordQuery(
-      database,
-      `SELECT ${columns} FROM records WHERE ${withBody} ORDER BY place < 0 LIMIT ${pageRecordsMax}`,
-    );
-    this.#sizeByRecord = new RecordQuery(database, `SELECT ${columns} FROM records WHERE ${withBody} LIMIT 1`);
-    this.#unheld = database.prepare(unheldQuery);
-    this.#hasBody = database.prepare(`SELECT 1 ${holder}`);
-    this.#bodySize = database.prepare(`SELECT length(body) AS size ${holder}`);
-    this.#body = database.prepare(`SELECT body ${holder}`);
-    this.#heldBody = database.prepare(`SELECT id = ?2 AS isOwn, iif(id = ?2, body, NULL) AS body ${holder}`);
-    this.#bodyOfRow = database.prepare("SELECT body FROM records WHERE id = ?1");
-    this.#bodyIfInRow = database.prepare("SELECT body FROM records WHERE id = ?1 AND sha256 = ?2");
-    this.#holdsBody = database.prepare("SELECT 1 FROM records WHERE id = ? AND body IS NOT NULL");
-    this.#isOnlyHolder = database.prepare(`SELECT min(id = ?2) AS isOnly ${holder}`);
-    this.#heir = database.prepare(heirQuery);
-    this.#moveBody = database.prepare(`
-      UPDATE records SET body = (SELECT body FROM records WHERE id = ?1)
-      WHERE id = ?2 AND body IS NULL`);
-    this.#restoreBody = database.prepare(`
-      UPDATE records SET body = ?2 WHERE body IS NULL AND id = (
-        SELECT id FROM records WHERE ${withBody} ORDER BY (body IS NULL), id LIMIT 1
-      )`);
-    this.#mendBody = database.prepare(`UPDATE records SET body = ?2 WHERE id IN (SELECT id ${holder})`);
-    this.#removeBody = database.prepare(`UPDATE records SET body = NULL WHERE id IN (SELECT id ${holder})`);
-    this.#totals = database.prepare("SELECT * FROM server");
-    this.#saveTotals = database.prepare(`
-      UPDATE server SET files = ?, bytes = ?, digest = ?, buckets = ?, highest_stamp = ?,
-        version_bytes = ?, versions_from = ?`);
     // A damaged integer may be too large for a JavaScript number.
-    this.#heir.setReadBigInts(true);
+    this.#sql.heir.setReadBigInts(true);
   }
 
   /** Reads a record. */
   look(name: string): FileRecord | undefined {
     if (this.#looked !== undefined) this.#readsAhead = false;
-    const row = (this.#readsAhead ? this.#findWithBody : this.#find).get(name);
+    const row = (this.#readsAhead ? this.#queries.findWithBody : this.#queries.find).get(name);
     const stored = storedOf(row);
     if (stored === undefined || keptBody(stored.record) === undefined) return stored?.record;
     const body = this.#readsAhead ? row?.at(-1) : undefined;
@@ -335,7 +275,7 @@ export class RecordTable {
 
   /** Finds the row of a name in order to replace its record, which may be damaged. */
   find(name: string): FoundRow | undefined {
-    const row = this.#find.get(name);
+    const row = this.#queries.find.get(name);
     return row === undefined ? undefined : storedOf(row) ?? damagedOf(row);
   }
 
@@ -347,19 +287,19 @@ export class RecordTable {
 
   /** Whether a record or version is still in its row. */
   has({ id, record }: StoredRecord): boolean {
-    return this.#isInRow.get(id, record.name, record.stamp) !== undefined;
+    return this.#sql.isInRow.get(id, record.name, record.stamp) !== undefined;
   }
 
   /** See {@linkcode Store.scan}. */
   scan({ prefix = "", after = "", limit, tombstones }: ScanOptions): FileRecord[] {
     assert(Number.isInteger(limit) && limit > 0, `a scan is limited to ${limit} records`);
-    const read = (offset: number) => this.#scan.all(after, prefix, tombstones ? 1 : 0, limit, offset);
+    const read = (offset: number) => this.#queries.scan.all(after, prefix, tombstones ? 1 : 0, limit, offset);
     return readSound(limit, read, decodeRecord);
   }
 
   /** See {@linkcode Store.count}. */
   count(prefix: string): Amount {
-    const row = this.#count.get("", prefix);
+    const row = this.#sql.count.get("", prefix);
     return { files: integerOf(row, "files"), bytes: integerOf(row, "bytes") };
   }
 
@@ -375,19 +315,19 @@ export class RecordTable {
   /** Finds up to `count` rows among the next names. `end` is the last of these names, if more may follow. */
   #searchRows({ text, filter, prefix, after, moreWith }: SearchOptions, count: number) {
     if (filter === undefined) {
-      const end = this.#lastName.get(after, prefix, moreWith ? searchedRows : searchedNames)?.name ?? null;
-      return { rows: this.#search.all(after, prefix, text, end, count, ...moreWith ?? [null, null]), end };
+      const end = this.#sql.lastName.get(after, prefix, moreWith ? searchedRows : searchedNames)?.name ?? null;
+      return { rows: this.#queries.search.all(after, prefix, text, end, count, ...moreWith ?? [null, null]), end };
     }
     const names: string[] = [];
     let end: string | null = after;
     for (let read = 0; end !== null && read < searchedNames / 2 && names.length < count; read += searchedRows) {
-      const row: Row = this.#lines.get(end, prefix, searchedRows);
+      const row: Row = this.#sql.lines.get(end, prefix, searchedRows);
       // Decodes text other than ASCII faster than `node:sqlite` does.
       const lines: string = row?.bytes instanceof Uint8Array ? utf8.decode(row.bytes) : "";
       names.push(...filter(lines));
       end = row?.count === searchedRows ? lines.slice(lines.lastIndexOf("\n") + 1) : null;
     }
-    return { rows: this.#named.all(JSON.stringify(names), count), end };
+    return { rows: this.#queries.named.all(JSON.stringify(names), count), end };
   }
 
   /** Reads records of a bucket in the order of their sort keys. */
@@ -395,7 +335,7 @@ export class RecordTable {
     // No name is empty, so an empty name comes before all names at the first sort key.
     const from = after === "" ? firstSortKeyOf(bucket) : sortKeyOf(after);
     const end = firstSortKeyOf(bucket + 1);
-    const read = (offset: number) => this.#sortKeys.all(from, after, end, limit, offset);
+    const read = (offset: number) => this.#queries.sortKeys.all(from, after, end, limit, offset);
     return readSound(limit, read, (row) => {
       const stored = storedOf(row);
       if (stored !== undefined) this.#rememberBodyRow(stored);
@@ -405,14 +345,14 @@ export class RecordTable {
 
   /** Reads the oldest tombstones whose stamps are not above `upTo`. */
   tombstones({ upTo, limit }: { upTo: Stamp; limit: number }): StoredRecord[] {
-    return readSound(limit, (offset) => this.#tombstones.all(upTo, limit, offset), storedOf);
+    return readSound(limit, (offset) => this.#queries.tombstones.all(upTo, limit, offset), storedOf);
   }
 
   /** Reads the `limit` rows after a name, damaged rows too. */
   page(after: string, limit: number): RecordPage {
     const records: StoredRecord[] = [];
     const damaged: DamagedRow[] = [];
-    const rows = this.#page.all(after, limit);
+    const rows = this.#queries.page.all(after, limit);
     for (const row of rows) {
       const stored = storedOf(row);
       if (stored !== undefined) records.push(stored);
@@ -440,22 +380,22 @@ export class RecordTable {
     const isNewBody = body !== undefined && this.offerBody(record, body);
     const stored = isNewBody ? body : null;
     if (previous === undefined) {
-      this.#insert.run(name, sortKey, ...valuesOf(record, sortKey), stored);
+      this.#sql.insert.run(name, sortKey, ...valuesOf(record, sortKey), stored);
       // The damaged row is removed only now, as it may hold the body of this record.
       if (found !== undefined) this.removeDamaged([{ id: found.id, name }]);
     } else if (kept === "row") {
-      this.#insert.run(name, sortKey, ...valuesOf(record, sortKey), stored);
+      this.#sql.insert.run(name, sortKey, ...valuesOf(record, sortKey), stored);
     } else if (isSameBody && !isNewBody) {
-      this.#update.run(previous.id, ...valuesOf(record, sortKey));
+      this.#sql.update.run(previous.id, ...valuesOf(record, sortKey));
     } else {
-      this.#updateWithBody.run(previous.id, ...valuesOf(record, sortKey), stored);
+      this.#sql.updateWithBody.run(previous.id, ...valuesOf(record, sortKey), stored);
     }
     return sortKey;
   }
 
   /** Removes a tombstone. */
   remove({ name }: FileRecord): void {
-    this.#remove.run(name);
+    this.#sql.remove.run(name);
   }
 
   /**
@@ -467,8 +407,8 @@ export class RecordTable {
     this.reindex();
     for (const { id, name } of damaged) {
       this.#removed.set(name, true);
-      const body = this.#bodyOfRow.get(id)?.body;
-      this.#removeRow.run(id);
+      const body = this.#sql.bodyOfRow.get(id)?.body;
+      this.#sql.removeRow.run(id);
       if (body instanceof Uint8Array) this.restoreBody(sha256Of(body), body);
     }
   }
@@ -480,10 +420,10 @@ export class RecordTable {
 
   /** Whether all indexes have a record. */
   isIndexed({ id, sortKey, record: { name, stamp, sha256, deleted } }: StoredRecord): boolean {
-    if (deleted && sortKey < 0) return this.#indexedTombstoneVersion.get(id, name, sortKey) !== undefined;
+    if (deleted && sortKey < 0) return this.#sql.indexedTombstoneVersion.get(id, name, sortKey) !== undefined;
     const found = deleted
-      ? this.#indexedTombstone.get(id, name, sortKey, stamp)
-      : this.#indexedFile.get(id, name, sortKey, Uint8Array.fromHex(sha256.slice(0, 12)));
+      ? this.#sql.indexedTombstone.get(id, name, sortKey, stamp)
+      : this.#sql.indexedFile.get(id, name, sortKey, Uint8Array.fromHex(sha256.slice(0, 12)));
     return found !== undefined;
   }
 
@@ -492,30 +432,30 @@ export class RecordTable {
    * record.
    */
   findByBody(sha256: string): string | undefined {
-    const name = this.#findByBody.get(Uint8Array.fromHex(sha256))?.name;
+    const name = this.#sql.findByBody.get(Uint8Array.fromHex(sha256))?.name;
     return typeof name === "string" ? name : undefined;
   }
 
   /** Returns up to a page of the rows that refer to a body: files first, then versions. */
   withBody(sha256: string): StoredRecord[] {
-    return this.#withBody.all(Uint8Array.fromHex(sha256)).flatMap((row) => storedOf(row) ?? []);
+    return this.#queries.withBody.all(Uint8Array.fromHex(sha256)).flatMap((row) => storedOf(row) ?? []);
   }
 
   /** The size that the records with a body state; `undefined` if there is none, or it is damaged. */
   statedSizeOf(sha256: string): number | undefined {
-    return storedOf(this.#sizeByRecord.get(Uint8Array.fromHex(sha256)))?.record.size;
+    return storedOf(this.#queries.sizeByRecord.get(Uint8Array.fromHex(sha256)))?.record.size;
   }
 
   /** One step of a search for the hashes of small bodies that rows refer to, and that no row holds. */
   findUnheld(after: string): { readonly hashes: readonly string[]; readonly next?: string } {
-    const { last, unheld } = this.#unheld.get(Uint8Array.fromHex(after)) ?? {};
+    const { last, unheld } = this.#sql.unheld.get(Uint8Array.fromHex(after)) ?? {};
     const hashes = typeof unheld === "string" ? unheld.toLowerCase().split(",") : [];
     return { hashes: hashes.filter(isSha256), ...(last instanceof Uint8Array && { next: last.toHex() }) };
   }
 
   /** Whether the table has a small body. */
   hasBody(sha256: string): boolean {
-    return isSha256(sha256) && this.#hasBody.get(Uint8Array.fromHex(sha256)) !== undefined;
+    return isSha256(sha256) && this.#sql.hasBody.get(Uint8Array.fromHex(sha256)) !== undefined;
   }
 
   /**
@@ -528,20 +468,20 @@ export class RecordTable {
     if (!this.hasBody(sha256)) return true;
     const stored = this.readBody(sha256);
     if (stored !== undefined && Buffer.compare(stored, body) !== 0 && sha256Of(body) === sha256) {
-      this.#mendBody.run(Uint8Array.fromHex(sha256), body);
+      this.#sql.mendBody.run(Uint8Array.fromHex(sha256), body);
     }
     return false;
   }
 
   /** Whether this row holds its small body undamaged, or another row holds it: the scrub checks it with that row. */
   isBodyHeld({ id, record: { sha256 } }: StoredRecord): boolean {
-    const { isOwn, body } = this.#heldBody.get(Uint8Array.fromHex(sha256), id) ?? {};
+    const { isOwn, body } = this.#sql.heldBody.get(Uint8Array.fromHex(sha256), id) ?? {};
     return isOwn === 0 || (body instanceof Uint8Array && sha256Of(body) === sha256);
   }
 
   /** Returns the size of a small body in bytes. */
   bodySize(sha256: string): number | undefined {
-    const size = this.#bodySize.get(Uint8Array.fromHex(sha256))?.size;
+    const size = this.#sql.bodySize.get(Uint8Array.fromHex(sha256))?.size;
     return typeof size === "number" ? size : undefined;
   }
 
@@ -556,26 +496,26 @@ export class RecordTable {
     if (!isSha256(sha256)) return undefined;
     const hash = Uint8Array.fromHex(sha256);
     const row = this.#bodyRows.get(sha256);
-    const remembered = row === undefined ? undefined : this.#bodyIfInRow.get(row, hash)?.body;
+    const remembered = row === undefined ? undefined : this.#sql.bodyIfInRow.get(row, hash)?.body;
     if (remembered instanceof Uint8Array) return remembered;
-    const body = this.#body.get(hash)?.body;
+    const body = this.#sql.body.get(hash)?.body;
     return body instanceof Uint8Array ? body : undefined;
   }
 
   /** Stores a small body that a record refers to and that no record holds. */
   restoreBody(sha256: string, bytes: Uint8Array): void {
-    this.#restoreBody.run(Uint8Array.fromHex(sha256), bytes);
+    this.#sql.restoreBody.run(Uint8Array.fromHex(sha256), bytes);
   }
 
   /** Removes a small body, but not the records that refer to it. */
   removeBody(sha256: string): void {
     this.forgetLooked();
-    this.#removeBody.run(Uint8Array.fromHex(sha256));
+    this.#sql.removeBody.run(Uint8Array.fromHex(sha256));
   }
 
   /** Reads the totals of all records from the table `server`. A damaged digest is 0 until the next scrub. */
   totals(): RecordTotals {
-    const row = this.#totals.get();
+    const row = this.#sql.totals.get();
     const digest = textOf(row, "digest");
     const buckets = row?.buckets;
     const hasBuckets = buckets instanceof Uint8Array && buckets.length === bucketsBytes;
@@ -593,12 +533,12 @@ export class RecordTable {
   /** Stores the totals of all records. */
   saveTotals(totals: RecordTotals): void {
     const { files, bytes, buckets, highestStamp, summary, versionBytes, versionsFrom } = totals;
-    this.#saveTotals.run(...[files, bytes, summary.digest, buckets, highestStamp, versionBytes, versionsFrom]);
+    this.#sql.saveTotals.run(...[files, bytes, summary.digest, buckets, highestStamp, versionBytes, versionsFrom]);
   }
 
   /** Whether a row holds its body now. */
   holdsBody({ id }: StoredRecord): boolean {
-    return this.#holdsBody.get(id) !== undefined;
+    return this.#sql.holdsBody.get(id) !== undefined;
   }
 
   /**
@@ -607,9 +547,9 @@ export class RecordTable {
    */
   passBodyOn({ id, record }: StoredRecord): void {
     const hash = Uint8Array.fromHex(record.sha256);
-    if (this.#isOnlyHolder.get(hash, id)?.isOnly !== 1) return;
-    const heir = this.#heir.get(hash, id)?.id;
-    if (heir !== undefined) this.#moveBody.run(id, heir);
+    if (this.#sql.isOnlyHolder.get(hash, id)?.isOnly !== 1) return;
+    const heir = this.#sql.heir.get(hash, id)?.id;
+    if (heir !== undefined) this.#sql.moveBody.run(id, heir);
   }
 
   /** Drops the body that was read ahead: a write may remove it, and a check has to read the disk. */

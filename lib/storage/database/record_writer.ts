@@ -129,7 +129,7 @@ export class RecordWriter {
         const isKept = !isFull && versions.keepRow(stored, { ended, changes });
         if (!isKept) {
           records.remove(previous);
-          versions.log.remove(previous);
+          versions.log.removeRecord(previous);
         }
         if (!isFull) dormant.add(previous);
         changes.add({ name: previous.name, previous, record: undefined });
@@ -162,7 +162,7 @@ export class RecordWriter {
         versions.saveGaps(removals);
         return result;
       });
-    const result = versions.log.table.during(commit);
+    const result = versions.log.during(commit);
     this.totals = totals;
     for (const removal of removals) this.removals.note(removal);
     versions.staged.noteChanges(changes, staged);
@@ -219,7 +219,7 @@ export class RecordWriter {
         changes.released.add(body);
       }
       const sortKey = records.put(record, { found, body: write.body, kept });
-      if (previous !== undefined && kept === undefined) versions.log.remove(previous);
+      if (previous !== undefined && kept === undefined) versions.log.removeRecord(previous);
       versions.log.add(record);
       changes.add({ name: record.name, previous, record, sortKey });
       if (kept !== undefined) versions.thin(name, { max: versionsMaxAfter(record, { isNewContent }), changes });

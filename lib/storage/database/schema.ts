@@ -7,7 +7,7 @@
  *
  * Source: SQLite, "Write-Ahead Logging" and "Pragma statements".
  */
-import type { DatabaseSync, StatementSync } from "node:sqlite";
+import type { DatabaseSync } from "node:sqlite";
 import { convertTables, oldFormats } from "../../conversions/store_formats.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { openSqlite } from "../../runtime/system/sqlite.ts";
@@ -20,6 +20,7 @@ import { integerOf, type Row, textOf } from "./record_table.ts";
 import { randomId, StoreDamagedError, StoreOpenError } from "../store.ts";
 import { RecordTotals } from "../store_rules.ts";
 import { Transactions } from "./write_ahead_log.ts";
+import { hasTable, prepareAll, type Prepared } from "./statements.ts";
 
 /** The version of `schema`. Every change of `schema` raises it. */
 export const formatVersion = 7;
@@ -305,47 +306,45 @@ export function decodeCompleteness(text: string): NonNullable<SavedRing["complet
   return ignoring([SyntaxError, ProtocolError], () => readCompleteness(JSON.parse(text), "completeness")) ?? {};
 }
 
+const statements = {
+  read: "SELECT * FROM server",
+  readMembers: "SELECT * FROM members ORDER BY place",
+  saveId: "UPDATE server SET id = ?",
+  saveServer: "UPDATE server SET incarnation = ?, stamp_ceiling = ?",
+  saveChange: "UPDATE server SET changing = ?",
+  clearMembers: "DELETE FROM members",
+  addMember: "INSERT INTO members VALUES (NULL, ?, ?, ?, ?, ?, ?)",
+};
+
 /** The state of a server and its list of members. Every write needs a transaction of the caller. */
 export class ServerTable {
+  readonly #sql: Prepared<typeof statements>;
   readonly #database: DatabaseSync;
-  readonly #read: StatementSync;
-  readonly #readMembers: StatementSync;
-  readonly #saveId: StatementSync;
-  readonly #saveServer: StatementSync;
-  readonly #saveChange: StatementSync;
-  readonly #clearMembers: StatementSync;
-  readonly #addMember: StatementSync;
 
   constructor(database: DatabaseSync) {
+    this.#sql = prepareAll(statements, (sql) => database.prepare(sql));
     this.#database = database;
-    this.#read = database.prepare("SELECT * FROM server");
-    this.#readMembers = database.prepare("SELECT * FROM members ORDER BY place");
-    this.#saveId = database.prepare("UPDATE server SET id = ?");
-    this.#saveServer = database.prepare("UPDATE server SET incarnation = ?, stamp_ceiling = ?");
-    this.#saveChange = database.prepare("UPDATE server SET changing = ?");
-    this.#clearMembers = database.prepare("DELETE FROM members");
-    this.#addMember = database.prepare("INSERT INTO members VALUES (NULL, ?, ?, ?, ?, ?, ?)");
   }
 
   id(): MemberId {
-    return textOf(this.#read.get(), "id");
+    return textOf(this.#sql.read.get(), "id");
   }
 
   saveId(id: MemberId): void {
-    this.#saveId.run(id);
+    this.#sql.saveId.run(id);
   }
 
   incarnation(): number {
-    return integerOf(this.#read.get(), "incarnation");
+    return integerOf(this.#sql.read.get(), "incarnation");
   }
 
   stampCeiling(): Stamp {
-    return textOf(this.#read.get(), "stamp_ceiling");
+    return textOf(this.#sql.read.get(), "stamp_ceiling");
   }
 
   /** The list of members, in the order in which it was saved. */
   members(): Member[] {
-    return this.#readMembers.all().map(memberOf);
+    return this.#sql.readMembers.all().map(memberOf);
   }
 
   /** The saved facts about the files that the server lacks. */
@@ -355,9 +354,8 @@ export class ServerTable {
   }
 
   #completenessText(): string {
-    const database = this.#database;
-    const hasTable = database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'completeness'").get() !== undefined;
-    return String((hasTable ? database.prepare("SELECT facts FROM completeness").get()?.facts : undefined) ?? "{}");
+    if (!hasTable(this.#database, "completeness")) return "{}";
+    return String(this.#database.prepare("SELECT facts FROM completeness").get()?.facts ?? "{}");
   }
 
   /** The table is made when it is first needed. It is no part of the format. */
@@ -369,20 +367,20 @@ export class ServerTable {
 
   /** The last text that {@linkcode saveChange} has saved. */
   change(): string {
-    return textOf(this.#read.get(), "changing");
+    return textOf(this.#sql.read.get(), "changing");
   }
 
   saveChange(text: string): void {
-    this.#saveChange.run(text);
+    this.#sql.saveChange.run(text);
   }
 
   save({ incarnation, members, stampCeiling, completeness = {} }: SavedRing): void {
     this.#saveCompleteness(JSON.stringify(completeness));
-    this.#saveServer.run(incarnation, stampCeiling);
-    this.#clearMembers.run();
+    this.#sql.saveServer.run(incarnation, stampCeiling);
+    this.#sql.clearMembers.run();
     for (const member of members) {
       const { id, status, address, position, web = "" } = member;
-      this.#addMember.run(id, member.incarnation, status, address, position, web);
+      this.#sql.addMember.run(id, member.incarnation, status, address, position, web);
     }
   }
 }

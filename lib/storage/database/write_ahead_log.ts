@@ -25,6 +25,7 @@ import { timeAction } from "../system/action_times.ts";
 import { changeMark, ifFound } from "../system/data_directory.ts";
 import { ifSpace } from "../system/disk_error.ts";
 import { StoreFailedError } from "../store.ts";
+import { prepareAll, type Prepared } from "./statements.ts";
 
 /** The log is copied in the background when it has this many bytes. */
 const copyBytesDefault = 4 * 1024 * 1024;
@@ -83,7 +84,8 @@ export class Transactions {
   readonly #begin: StatementSync;
   readonly #commit: StatementSync;
   readonly #rollback: StatementSync;
-  #count = 0;
+  /** How many transactions have begun. */
+  count = 0;
 
   /** If `log` is absent, the caller must make the transactions durable. */
   constructor(database: DatabaseSync, log?: WriteAheadLog) {
@@ -92,11 +94,6 @@ export class Transactions {
     this.#begin = database.prepare("BEGIN IMMEDIATE");
     this.#commit = database.prepare("COMMIT");
     this.#rollback = database.prepare("ROLLBACK");
-  }
-
-  /** How many transactions have begun. */
-  get count(): number {
-    return this.#count;
   }
 
   /** Runs `body` in a transaction that is durable when this returns. */
@@ -109,7 +106,7 @@ export class Transactions {
   /** Runs `body` in a transaction that is durable after the next sync. If `body` throws, nothing is changed. */
   commit<Result>(body: () => Result): Result {
     this.#log?.waitUntilWritable();
-    this.#count++;
+    this.count++;
     this.#begin.run();
     try {
       const result = body();
@@ -152,12 +149,22 @@ export interface WriteAheadLogOptions {
   readonly copyBytes?: number | undefined;
 }
 
+const pragmas = {
+  logState: "PRAGMA wal_checkpoint(NOOP)",
+  copy: "PRAGMA wal_checkpoint(PASSIVE)",
+  truncate: "PRAGMA wal_checkpoint(TRUNCATE)",
+  pageCount: "PRAGMA page_count",
+  withoutSync: "PRAGMA synchronous = OFF",
+  withSync: "PRAGMA synchronous = NORMAL",
+};
+
 /** The log of an open database that only this process uses. */
 export class WriteAheadLog implements Disposable {
   /**
    * The bytes that are added to all limits of its length and growth. The reserve has as many more (`disk_space.ts`).
    */
   extraBytes = 0;
+  readonly #sql: Prepared<typeof pragmas>;
   readonly #path: string;
   readonly #copyBytes: number;
   /** Each file is open twice: a handle that syncs in the background cannot be used meanwhile. */
@@ -165,12 +172,6 @@ export class WriteAheadLog implements Disposable {
   readonly #logInBackground: Deno.FsFile;
   readonly #file: Deno.FsFile;
   readonly #fileInBackground: Deno.FsFile;
-  readonly #logState: StatementSync;
-  readonly #copy: StatementSync;
-  readonly #truncate: StatementSync;
-  readonly #pageCount: StatementSync;
-  readonly #withoutSync: StatementSync;
-  readonly #withSync: StatementSync;
   readonly #pageBytes: number;
   readonly #pace = new SyncPace();
   #fileBytes = 0;
@@ -186,6 +187,8 @@ export class WriteAheadLog implements Disposable {
   /** Set when the database file could not be synced. No other sync is tried, as it might wrongly report success. */
   #failure: StoreFailedError | undefined;
   readonly #failed = Promise.withResolvers<StoreFailedError>();
+  /** Resolves with the reason if the database file could not be synced. */
+  readonly failed = this.#failed.promise;
 
   /** Opens the log of the database at `path`, and makes its content durable. */
   constructor(path: string, { database, copyBytes = copyBytesDefault }: WriteAheadLogOptions) {
@@ -198,19 +201,14 @@ export class WriteAheadLog implements Disposable {
     this.#fileInBackground = opened.use(Deno.openSync(path, { write: true }));
     // A process that was killed may have committed without a sync.
     this.syncNow();
-    this.#logState = database.prepare("PRAGMA wal_checkpoint(NOOP)");
-    this.#copy = database.prepare("PRAGMA wal_checkpoint(PASSIVE)");
-    this.#truncate = database.prepare("PRAGMA wal_checkpoint(TRUNCATE)");
-    this.#pageCount = database.prepare("PRAGMA page_count");
-    this.#withoutSync = database.prepare("PRAGMA synchronous = OFF");
-    this.#withSync = database.prepare("PRAGMA synchronous = NORMAL");
+    this.#sql = prepareAll(pragmas, (sql) => database.prepare(sql));
     this.#pageBytes = Number(database.prepare("PRAGMA page_size").get()?.page_size);
     opened.move();
   }
 
   /** The length of the log in bytes: only the pages count. */
   get bytes(): number {
-    return Number(this.#logState.get()?.log) * this.#pageBytes;
+    return Number(this.#sql.logState.get()?.log) * this.#pageBytes;
   }
 
   /** The size of the log's file. SQLite overwrites it from its beginning after a copy. */
@@ -220,7 +218,7 @@ export class WriteAheadLog implements Disposable {
 
   /** The size of the database file after the next copy. */
   get databaseBytes(): number {
-    return Number(this.#pageCount.get()?.page_count) * this.#pageBytes;
+    return Number(this.#sql.pageCount.get()?.page_count) * this.#pageBytes;
   }
 
   /** By how many bytes the database file will grow when the log is copied. */
@@ -260,11 +258,6 @@ export class WriteAheadLog implements Disposable {
     this.#measured = { bytes: this.bytes, growth: this.growth };
     this.#writtenBytesMax = 0;
     return isCertain();
-  }
-
-  /** Resolves with the reason if the database file could not be synced. */
-  get failed(): Promise<StoreFailedError> {
-    return this.#failed.promise;
   }
 
   /**
@@ -324,12 +317,12 @@ export class WriteAheadLog implements Disposable {
     if (this.#syncing !== undefined || this.#isBackgroundBusy) return false;
     const unusedBytes = hasVisitors() ? Math.max(0, this.extraBytes - visitedExtraBytesMax) : 0;
     if (this.isWithin({ bytes: this.#copyBytes - unusedBytes, growth: copyGrowthBytes })) return false;
-    this.#withoutSync.get();
+    this.#sql.withoutSync.get();
     try {
       // If the disk is full, a part of the log is copied. It is copied again the next time.
-      if (ifSpace("copy the log into the database", () => this.#copy.get()) === undefined) return false;
+      if (ifSpace("copy the log into the database", () => this.#sql.copy.get()) === undefined) return false;
     } finally {
-      this.#withSync.get();
+      this.#sql.withSync.get();
       this.#markFile();
     }
     this.#isBackgroundBusy = true;
@@ -346,18 +339,19 @@ export class WriteAheadLog implements Disposable {
    * @throws {StoreFailedError} If the disk fails.
    */
   copyNow(): boolean {
-    this.waitUntilWritable();
-    const isCopied = ifSpace("copy the log into the database", () => this.#copy.get()) !== undefined;
-    this.#markFile();
-    return isCopied;
+    return this.#checkpoint("copy the log into the database", this.#sql.copy);
   }
 
   /** Copies the log, and gives its space back to the disk. Returns whether there was space for the copy. */
   truncate(): boolean {
+    return this.#checkpoint("empty the log", this.#sql.truncate);
+  }
+
+  #checkpoint(action: string, statement: StatementSync): boolean {
     this.waitUntilWritable();
-    const isEmpty = ifSpace("empty the log", () => this.#truncate.get()) !== undefined;
+    const hadSpace = ifSpace(action, () => statement.get()) !== undefined;
     this.#markFile();
-    return isEmpty;
+    return hadSpace;
   }
 
   /** Closes the files. Called before the database is closed. */

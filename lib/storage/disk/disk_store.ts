@@ -8,7 +8,7 @@
 import { optional } from "../../protocol/field.ts";
 import type { ListedGaps } from "../../protocol/requests.ts";
 import { assert } from "../../ring/assert.ts";
-import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
+import { emptySha256, type FileRecord, inlineBytesMax } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import { type Stamp, stampZero } from "../../ring/stamp.ts";
 import type { SavedRing, StoredRing, WriteOutcome } from "../../ring/step.ts";
@@ -43,7 +43,7 @@ import type {
   StoreWrite,
   VersionsOptions,
 } from "../store.ts";
-import { type Amount, higherStamp, isContent, isPart, readDifferingBuckets } from "../store_rules.ts";
+import { type Amount, higherStamp, isContent, isOutsideQuota, isPart, readDifferingBuckets } from "../store_rules.ts";
 import type { Removals } from "../versions/removals.ts";
 import { Gaps } from "../versions/version_gaps.ts";
 import { dropStep, isStaged, purgedBy, versionSpace } from "../versions/version_rules.ts";
@@ -59,6 +59,10 @@ export class DiskStore implements Store {
   readonly thumbnails: ThumbnailFiles;
   readonly abandoned: AbandonedFiles;
   readonly compaction: Compaction;
+  readonly removals: Removals;
+  readonly retention: Store["retention"];
+  readonly protection: Store["protection"];
+  readonly quota: Store["quota"];
   readonly dueSpace: DueSpace;
   readonly dueLog: PrivateDueLog;
   onDamage: Store["onDamage"] = () => {};
@@ -76,40 +80,44 @@ export class DiskStore implements Store {
     this.thumbnails = parts.thumbnails;
     this.abandoned = parts.abandoned;
     this.compaction = parts.compaction;
+    this.removals = parts.writer.removals;
+    this.retention = parts.versions;
+    this.protection = parts.protection;
+    this.quota = parts.shared;
     this.dueSpace = new DueSpace(directory);
     this.dueLog = new PrivateDueLog(directory);
   }
 
   get isFull(): boolean {
-    return this.#parts.capacity.isFull;
+    return this.#parts.isDiskFull || this.#parts.quota.isReached(this.#parts.writer.totals) ||
+      this.#parts.protection.isFull;
   }
 
-  get removals(): Removals {
-    return this.#parts.writer.removals;
-  }
-
-  get protection(): Store["protection"] {
-    return this.#parts.protection;
-  }
-
-  lacksSpaceFor(name: string, size: number, options?: LackOptions): Lack | undefined {
-    return this.#parts.capacity.lacksSpaceFor(name, size, options);
+  lacksSpaceFor(name: string, size: number, { isStored, freedBytes = 0 }: LackOptions = {}): Lack | undefined {
+    const { protection, shared } = this.#parts;
+    if (isOutsideQuota({ name })) return undefined;
+    const isFull = () => this.#parts.isDiskFull && (!this.#checkDiskAgain() || this.#parts.isDiskFull);
+    const isNew = !isStored && isContent({ name });
+    if (isNew && isFull()) return "disk";
+    if (isPart({ name }) && !this.canHold({ size, isInParts: true })) return "disk";
+    if (!shared.acceptsFile(name, { size, freedBytes })) return "quota";
+    // `canHold` checks the disk for a large body: a part of it may have arrived.
+    return isNew && !protection.admitsFile(name, { size, freedBytes, onDisk: Math.min(size, inlineBytesMax) })
+      ? "protection"
+      : undefined;
   }
 
   hasSpaceFor(growth: Amount): boolean {
-    return this.#parts.capacity.hasSpaceFor(growth);
-  }
-
-  get quota(): Store["quota"] {
-    return this.#parts.shared;
+    return this.#parts.quota.accepts(this.#parts.writer.totals, growth);
   }
 
   get bytesInAll(): number {
-    return this.#parts.capacity.bytesInAll;
+    return Math.min(this.#parts.space.bytesInAll ?? Infinity, this.#parts.quota.bytesMax);
   }
 
   get bytesLeft(): number | undefined {
-    return this.#parts.capacity.bytesLeft;
+    const bytes = Math.min(this.#parts.diskBytesLeft, this.#parts.protection.bytesLeft, this.#parts.shared.bytesLeft);
+    return bytes === Infinity ? undefined : bytes;
   }
 
   load(): StoredRing {
@@ -300,7 +308,19 @@ export class DiskStore implements Store {
   }
 
   canHold(body: NewBody): boolean {
-    return this.#parts.capacity.canHold(body);
+    const fits = () => attempt("check the free disk space", () => this.#parts.eviction.canHold(body));
+    const { isList, size = inlineBytesMax, following = 0 } = body;
+    // A write checks small bodies itself, as it knows which of them are new.
+    const onDisk = isList || body.isInline ? 0 : size + (following < Infinity ? following : 0);
+    return this.#parts.protection.admits({ inQuota: 0, onDisk }) && (fits() || (this.#checkDiskAgain() && fits()));
+  }
+
+  /**
+   * Before a refusal: the log may have taken the space, or a purge may have made some. Returns whether that is
+   * possible.
+   */
+  #checkDiskAgain(): boolean {
+    return attempt("check the free disk space", () => this.#parts.space.shrinkLog());
   }
 
   createBody(body: NewBody = {}): BodyWriter {
@@ -342,7 +362,10 @@ export class DiskStore implements Store {
 
   recordsOf(names: readonly string[]): ReadonlyMap<string, readonly FileRecord[]> {
     this.#parts.changes.applyNames(names);
-    return attempt("read the versions", () => this.#parts.versions.rows.recordsOf(names));
+    return attempt(
+      "read the versions",
+      () => new Map(names.map((name) => [name, this.#parts.versions.recordsOf(name)])),
+    );
   }
 
   history(options: HistoryOptions): LogPage {
@@ -361,10 +384,6 @@ export class DiskStore implements Store {
       release();
       if (!this.#closed.signal.aborted) attempt("drop staged files", () => this.#parts.shared.evictRefused());
     };
-  }
-
-  mayLack(ended: number, name: string): boolean {
-    return this.#parts.versions.mayLack(ended, name);
   }
 
   droppedStamp(name: string): Stamp | undefined {
@@ -413,16 +432,8 @@ export class DiskStore implements Store {
     trimming.dropSome();
   }
 
-  get versionGaps(): Gaps {
-    return this.#parts.versions.gaps;
-  }
-
   get versionsFrom(): number {
     return Math.max(this.#parts.writer.totals.versionsFrom, this.#parts.versions.oldest);
-  }
-
-  get versionsExpired(): number {
-    return Math.max(0, this.#parts.versions.oldest);
   }
 
   get versionBytes(): number {
@@ -438,25 +449,18 @@ export class DiskStore implements Store {
   }
 
   get logBytes(): number {
-    return this.#parts.versions.log.table.size.bytes;
+    return this.#parts.versions.log.size.bytes;
   }
 
   get versionBytesMax(): number {
     return this.#parts.versions.areKept ? versionSpace(this.#parts.eviction.measure(), this.versionBytes) : 0;
   }
 
-  get keepMs(): number {
-    return this.#parts.versions.keepMs;
-  }
-
-  get keepsVersions(): boolean {
-    return this.#parts.versions.areKept;
-  }
-
   async convert(): Promise<void> {
-    const { converted, space } = this.#parts;
+    const { closed, converted, space, transactions } = this.#parts;
     await converted?.convert({
-      transactions: this.#parts.transactions,
+      transactions,
+      closed,
       isFull: () => space.isFull,
       onTransaction: () => space.noteTransaction(),
     });
@@ -500,8 +504,6 @@ export class DiskStore implements Store {
   /** Closes the store, and all bodies that are open. */
   close(): void {
     this.#closed.abort();
-    this.#parts.converted?.close();
-    this.#parts.scrubber.close();
     this.#opened.dispose();
   }
 }

@@ -28,7 +28,6 @@ import { bytesOf } from "../versions/version_choice.ts";
 import { VersionGauge } from "../versions/version_gauge.ts";
 import { logSpace, type VersionOptions } from "../versions/version_rules.ts";
 import { VersionTrimmer } from "../versions/version_trimmer.ts";
-import { Capacity } from "./capacity.ts";
 import { ChangeWriter, parseChange } from "./change_writer.ts";
 import { ifFound } from "../system/data_directory.ts";
 import { attempt, ifSpace } from "../system/disk_error.ts";
@@ -98,7 +97,6 @@ export class StoreParts {
   readonly shared: SharedQuota;
   readonly scrubber: Scrubber;
   readonly changes: ChangeWriter;
-  readonly capacity: Capacity = new Capacity(this);
   readonly trimming: Trimming = new Trimming(this);
   /** Aborted when the store is closed. */
   readonly closed: AbortSignal;
@@ -151,7 +149,7 @@ export class StoreParts {
         this.compaction.noteChanges(changes);
       },
     });
-    this.scrubber = new Scrubber({ transactions: this.transactions, records: this.records, large: this.large });
+    this.scrubber = new Scrubber(this);
     const isNeeded = (sha256: string) => this.records.findByBody(sha256) !== undefined;
     this.cleaner = new BodyCleaner({
       isNeeded: (sha256) =>
@@ -160,14 +158,7 @@ export class StoreParts {
       now,
     });
     this.large.sweep(isNeeded);
-    this.dropper = new VersionDropper({
-      transactions: this.transactions,
-      versions: this.versions,
-      writer: this.writer,
-      cleaner: this.cleaner,
-      space: this.space,
-      sync: () => this.syncNow(),
-    });
+    this.dropper = new VersionDropper(this);
     this.abandoned = new AbandonedFiles({
       staged: this.versions.staged,
       isHeld: (sha256) => this.versions.isHeld(sha256),
@@ -187,21 +178,18 @@ export class StoreParts {
       onSized: () => this.trimming.trimFor(0),
     });
     opened.defer(() => this.compaction.close());
-    this.gauge = new VersionGauge({
+    const measured = {
       kept: this.versions,
       versionBytes: () => this.versionBytes,
-      digest: () => this.writer.totals.digest,
-      now,
-      signal: closed,
-    });
+      measure: () => this.eviction.measure(),
+    };
+    this.gauge = new VersionGauge({ ...measured, digest: () => this.writer.totals.digest, now, signal: closed });
     this.protection = new Protection({
-      kept: this.versions,
+      ...measured,
       keepMs: this.versions.keepMs,
       census: () => attempt("read the versions", () => this.eviction.census),
       gauge: this.gauge,
       abandonedBytes: () => this.abandoned.knownBytes,
-      measure: () => this.eviction.measure(),
-      versionBytes: () => this.versionBytes,
     });
     const unmeasured = this.gauge.failed.then((cause) =>
       new StoreFailedError(`Cannot read the older versions: ${String(cause)}`, { cause })
@@ -229,10 +217,8 @@ export class StoreParts {
       now,
     });
     this.trimmer = new VersionTrimmer({
-      kept: this.versions,
-      measure: () => this.eviction.measure(),
+      ...measured,
       measureExactly: () => this.eviction.measureExactly(),
-      versionBytes: () => this.versionBytes,
       drop: (chosen) => ifSpace("drop versions", () => this.dropper.drop(chosen)),
       dropAbandoned: () => this.abandoned.drop(Infinity),
       shrink: () => this.space.shrinkSome(),
@@ -246,27 +232,32 @@ export class StoreParts {
       trimFor: (bytes) => this.trimming.trimFor(bytes),
       totals: () => this.writer.totals,
       versionBytes: () => this.versionBytes,
-      diskBytesLeft: () => this.capacity.diskBytesLeft,
+      diskBytesLeft: () => this.diskBytesLeft,
       look: (name) => this.changes.look(name),
       scan: (options) => this.records.scan(options),
       hasRow: (sha256) => attempt("look for a body", () => isNeeded(sha256)),
       isNew: (record) => this.writer.bringsContent(record),
       isHeld: (sha256) => this.versions.isHeld(sha256),
     });
-    this.batches = new BatchWriter({
-      self: this.id,
-      writer: this.writer,
-      space: this.space,
-      eviction: this.eviction,
-      cleaner: this.cleaner,
-      trimmer: this.trimmer,
-      quota: this.shared,
-    });
+    this.batches = new BatchWriter(this);
   }
 
   /** The bytes that all versions take, by the totals. */
   get versionBytes(): number {
     return this.versions.bytesOf(this.writer.totals);
+  }
+
+  get isDiskFull(): boolean {
+    return attempt("check the free disk space", () => this.eviction.isFull);
+  }
+
+  /** The bytes of new content that fit on the disk, if all versions and abandoned files go. */
+  get diskBytesLeft(): number {
+    const { abandoned, gauge, space } = this;
+    if (this.isDiskFull) return 0;
+    // The reserve takes its space back first.
+    const free = space.isFull ? -space.missingBytes : space.bytesLeft ?? Infinity;
+    return Math.max(0, free + gauge.bytes + attempt("check the free disk space", () => abandoned.knownBytes));
   }
 
   /** Makes all commits durable before it returns. */

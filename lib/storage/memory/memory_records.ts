@@ -4,7 +4,7 @@ import { bucketCount, type FileRecord, purgedFolder } from "../../ring/file_reco
 import { type Stamp, stampLast, stampMillis } from "../../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import { BodyReferences } from "../body.ts";
-import type { MemoryVersions } from "./memory_versions.ts";
+import { MemoryVersions } from "./memory_versions.ts";
 import { SortedNames } from "../sorted_list.ts";
 import type { CompareOptions, EndedVersion, LogPage, ScanOptions } from "../store.ts";
 import {
@@ -29,12 +29,14 @@ import {
   purgedBefore,
   purgedBy,
   readLogCursor,
+  type VersionOptions,
   versionsMaxAfter,
 } from "../versions/version_rules.ts";
 
 /** All records of a store, with their totals and the tombstones that were dropped. */
 export class MemoryRecords {
   readonly totals = new RecordTotals();
+  readonly versions: MemoryVersions;
   readonly #records = new Map<string, FileRecord>();
   readonly #names = new SortedNames();
   /**
@@ -49,14 +51,11 @@ export class MemoryRecords {
   /** The stamps of dropped tombstones by name, in the order in which they were dropped. */
   readonly #dormant = new Map<string, Stamp>();
   readonly #dormantMax: number;
-  readonly #versions: MemoryVersions | undefined;
 
-  /**
-   * Keeps versions only if `versions` is given. `max` is how many dropped tombstones are remembered; only tests set it.
-   */
-  constructor(max = dormantMax, versions?: MemoryVersions) {
+  /** `max` is how many dropped tombstones are remembered; only tests set it. */
+  constructor(options: VersionOptions, max = dormantMax) {
     this.#dormantMax = max;
-    this.#versions = versions;
+    this.versions = new MemoryVersions(this, options);
   }
 
   get(name: string): FileRecord | undefined {
@@ -65,7 +64,7 @@ export class MemoryRecords {
 
   /** Whether a record or a version refers to a body. */
   needsBody(sha256: string): boolean {
-    return this.#references.has(sha256) || this.#versions?.needsBody(sha256) === true;
+    return this.#references.has(sha256) || this.versions.needsBody(sha256);
   }
 
   /** Whether a file has a body. */
@@ -81,8 +80,7 @@ export class MemoryRecords {
   /** Whether a record brings the content of a file that no file or version has. */
   isNewContent(record: FileRecord): boolean {
     const sha256 = keptBody(record);
-    return hasVersions(record.name) && sha256 !== undefined && !this.hasFileWith(sha256) &&
-      this.#versions?.isUsed(sha256) !== true;
+    return hasVersions(record.name) && sha256 !== undefined && !this.versions.isShared(sha256);
   }
 
   /** See {@linkcode Store.droppedStamp}. */
@@ -126,24 +124,22 @@ export class MemoryRecords {
       ...body,
     });
     if (isStaged(name)) {
-      if (record !== undefined) this.#versions?.putStaged(record);
+      if (record !== undefined) this.versions.putStaged(record);
       return outcome;
     }
     if (record !== undefined) {
       this.set(record.name, record);
       const purged = purgedBy(record);
       if (purged !== undefined) {
-        this.#versions?.purge(purged, record);
+        this.versions.purge(purged, record);
         const current = this.#records.get(purged);
-        if (current !== undefined && current.stamp < purgedBefore(record)) {
-          this.#versions?.dropContent(current);
-        }
+        if (current !== undefined && current.stamp < purgedBefore(record)) this.versions.dropContent(current);
       }
     }
     const ended = endedIn(write, outcome);
     if (ended !== undefined) {
       const isGiven = (record: FileRecord) => record === write.record && write.body !== undefined;
-      this.keep(this.#versions?.received(ended) ?? ended, {
+      this.keep(this.versions.received(ended), {
         hasBody: (record) => isGiven(record) || body.hasBody(record),
         max: versionsMaxAfter(write.record, { isNewContent }),
       });
@@ -157,19 +153,18 @@ export class MemoryRecords {
     const mark = this.#records.get(purgedFolder + record.name);
     const isPurged = mark !== undefined && !mark.deleted && purgedBefore(mark) > record.stamp;
     const isWhole = keptBody(record) === undefined || hasBody(record);
-    if (isPurged) this.#versions?.dropContent(record);
-    else if (isWhole) this.#versions?.add(ended, { max, current: this.#records.get(record.name) });
+    if (isPurged) this.versions.dropContent(record);
+    else if (isWhole) this.versions.add(ended, max);
   }
 
   /** See {@linkcode Store.history}. */
   history({ before = stampLast, limit }: { before?: string; limit: number }): LogPage {
-    const oldest = this.#versions?.oldest ?? 0;
-    const logs = this.#versions === undefined ? [this.#log] : [this.#log, this.#versions.log];
-    const cursors = new Set(logs.flatMap((log) => [...log.before(before).take(limit)]));
+    const { oldest, log } = this.versions;
+    const cursors = new Set([this.#log, log].flatMap((log) => [...log.before(before).take(limit)]));
     const records = [...cursors].sort(compareName).reverse().slice(0, limit).flatMap((cursor) => {
       const { stamp, name } = readLogCursor(cursor);
       const current = this.#records.get(name);
-      const versions = this.#versions?.of(name).map(({ record }) => record) ?? [];
+      const versions = this.versions.of(name).map(({ record }) => record);
       const record = [current, ...versions].find((record) => record?.stamp === stamp);
       return record === undefined || stampMillis(stamp) <= oldest ? [] : [record];
     });

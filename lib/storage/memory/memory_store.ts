@@ -8,8 +8,7 @@ import { type Stamp, stampZero } from "../../ring/stamp.ts";
 import type { RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../../ring/step.ts";
 import { BodyCleaner, BytesReader, chunkBytesMax, sha256Of } from "../body.ts";
 import { MemoryRecords } from "./memory_records.ts";
-import { MemoryStaging } from "./memory_staging.ts";
-import { MemoryVersions } from "./memory_versions.ts";
+import type { MemoryVersions } from "./memory_versions.ts";
 import { AbandonedFiles } from "../space/abandoned_files.ts";
 import { SharedQuota } from "../space/shared_quota.ts";
 import { HeldBodies } from "../versions/held_bodies.ts";
@@ -52,7 +51,6 @@ import {
   chooseForFullDisk,
   chooseForReplacing,
   type Droppable,
-  type KeptVersions,
   lastGroupFor,
   takeCensusNow,
 } from "../versions/version_choice.ts";
@@ -90,7 +88,11 @@ export class MemoryStore implements Store {
   readonly protection: Protection;
   readonly abandoned: AbandonedFiles;
   readonly quota: SharedQuota;
-  readonly #staged: MemoryStaging;
+  readonly removals: Removals;
+  readonly retention: Store["retention"];
+  readonly keepsAllReplaced: boolean = true;
+  readonly unfinishedChange = undefined;
+  readonly logBytes = 0;
   readonly #held = new HeldBodies();
   /** Counts the writes, and the drops of versions and staged files. */
   #commits = 0;
@@ -100,7 +102,6 @@ export class MemoryStore implements Store {
   readonly #cleaner: BodyCleaner;
   readonly #bytesMax: number;
   readonly #quota: Quota;
-  readonly #kept: KeptVersions;
   readonly #trimmer: VersionTrimmer;
   readonly #gauge: VersionGauge;
   readonly #closed = new AbortController();
@@ -110,8 +111,9 @@ export class MemoryStore implements Store {
 
   constructor(readonly id: MemberId = randomId(), options: MemoryStoreOptions = {}) {
     const now = options.now ?? (() => performance.now());
-    const versions = this.#versions = new MemoryVersions({ now, ...options.versions }, (name) => this.look(name));
-    this.#records = new MemoryRecords(undefined, this.#versions);
+    this.#records = new MemoryRecords({ now, ...options.versions });
+    const versions = this.retention = this.#versions = this.#records.versions;
+    this.removals = versions.removals;
     this.#bytesMax = options.bytesMax ?? Infinity;
     this.#quota = new Quota(options.quota);
     this.#bodies = options.bodies ?? new Map();
@@ -120,49 +122,20 @@ export class MemoryStore implements Store {
       remove: (sha256) => this.#bodies.delete(sha256),
       now,
     });
-    this.#kept = {
-      get date() {
-        return versions.date;
-      },
-      keepAtLeastMs: versions.keepAtLeastMs,
-      lastCopies: versions.lastCopies,
-      edges: versions.edges,
-      recordsOf: (name) => versions.recordsOf(name),
-      page: (options) => this.#versions.page(options),
-      has: (version) => this.endOf(version) !== undefined,
-      look: (name) => this.look(name),
-      useOf: (version) =>
-        this.#records.hasFileWith(version.sha256)
-          ? { user: "file", versions: 0, bytes: version.size }
-          : this.#versions.useOf(version),
-      isHeld: () => false,
-      dependentsOf: () => [],
-    };
-    this.#gauge = new VersionGauge({
-      kept: this.#kept,
-      versionBytes: () => versions.bytes,
-      digest: () => this.#records.totals.digest,
-      now,
-      signal: this.#closed.signal,
-    });
+    const measured = { kept: versions, versionBytes: () => versions.versionBytes, measure: () => this.#space };
+    const { signal } = this.#closed;
+    this.#gauge = new VersionGauge({ ...measured, digest: () => this.#records.totals.digest, now, signal });
     this.protection = new Protection({
-      kept: this.#kept,
+      ...measured,
       keepMs: versions.keepMs,
-      census: () => takeCensusNow(this.#kept, { wantedBytes: 0 }),
+      census: () => takeCensusNow(versions, { wantedBytes: 0 }),
       gauge: this.#gauge,
       measure: () => ({ ...this.#space, quota: this.#quota.bytesMax }),
-      versionBytes: () => versions.bytes,
     });
-    this.#trimmer = new VersionTrimmer({
-      kept: this.#kept,
-      measure: () => this.#space,
-      versionBytes: () => this.#versions.bytes,
-      drop: (chosen) => this.#drop(chosen),
-    });
-    this.#staged = new MemoryStaging(this.#records, versions);
+    this.#trimmer = new VersionTrimmer({ ...measured, drop: (chosen) => this.#drop(chosen) });
     const isHeld = (sha256: string) => this.#held.has(sha256);
     this.abandoned = new AbandonedFiles({
-      staged: this.#staged,
+      staged: versions,
       isHeld,
       drop: (files) => {
         for (const file of files) versions.dropContent(file);
@@ -182,8 +155,8 @@ export class MemoryStore implements Store {
         this.#trimVersions();
       },
       totals: () => this.#records.totals,
-      versionBytes: () => versions.bytes,
-      diskBytesLeft: () => this.#memoryLeft() + versions.bytes,
+      versionBytes: () => versions.versionBytes,
+      diskBytesLeft: () => this.#memoryLeft() + versions.versionBytes,
       look: (name) => this.look(name),
       scan: (options) => this.scan(options),
       hasRow: (sha256) => this.#records.needsBody(sha256),
@@ -194,10 +167,6 @@ export class MemoryStore implements Store {
 
   get isFull(): boolean {
     return this.#isMemoryFull() || this.#quota.isReached(this.#records.totals) || this.protection.isFull;
-  }
-
-  get removals(): Removals {
-    return this.#versions.removals;
   }
 
   lacksSpaceFor(name: string, size: number, { isStored, freedBytes = 0 }: LackOptions = {}): Lack | undefined {
@@ -218,7 +187,7 @@ export class MemoryStore implements Store {
   }
 
   get bytesLeft(): number | undefined {
-    const left = this.#memoryLeft() + this.#versions.bytes;
+    const left = this.#memoryLeft() + this.#versions.versionBytes;
     const bytes = Math.min(left, this.protection.bytesLeft, this.quota.bytesLeft);
     return bytes === Infinity ? undefined : Math.max(0, bytes);
   }
@@ -297,24 +266,12 @@ export class MemoryStore implements Store {
     return false;
   }
 
-  get keepsAllReplaced(): boolean {
-    return true;
-  }
-
-  get unfinishedChange(): undefined {
-    return undefined;
-  }
-
   versions(options: VersionsOptions): FileRecord[] {
     return this.#versions.list(options);
   }
 
   recordsOf(names: readonly string[]): ReadonlyMap<string, readonly FileRecord[]> {
-    return new Map(names.map((name) => {
-      const current = this.look(name);
-      const versions = this.versions({ name, limit: 1 });
-      return [name, current === undefined ? versions : [current, ...versions]];
-    }));
+    return new Map(names.map((name) => [name, this.#versions.recordsOf(name)]));
   }
 
   history({ moreWith = "", ...options }: HistoryOptions): LogPage {
@@ -335,10 +292,6 @@ export class MemoryStore implements Store {
     };
   }
 
-  mayLack(ended: number, name: string): boolean {
-    return this.#versions.mayLack(ended, name);
-  }
-
   droppedStamp(name: string): Stamp | undefined {
     return this.#records.droppedStamp(name);
   }
@@ -353,7 +306,7 @@ export class MemoryStore implements Store {
   }
 
   noteSkipped(versions: readonly SkippedVersion[]): void {
-    for (const version of this.keepsVersions ? versions : []) this.#versions.edges.noteSkipped(version);
+    for (const version of this.#versions.areKept ? versions : []) this.#versions.edges.noteSkipped(version);
   }
 
   keepVersions(versions: readonly (EndedVersion & { body?: Uint8Array })[], gaps?: ListedGaps): void {
@@ -363,16 +316,12 @@ export class MemoryStore implements Store {
       const isNew = this.#records.isNewContent(ended.record);
       this.#records.keep(ended, { hasBody });
       if (body !== undefined) this.#keepBodyOfVersion(sha256, body);
-      this.#staged.noteWritten(ended.record);
-      if (isNew && this.#versions.isUsed(sha256)) this.#trimmer.noteStored(bytesOfVersion(ended.record));
+      this.#versions.noteWritten(ended.record);
+      if (isNew && this.#versions.isShared(sha256)) this.#trimmer.noteStored(bytesOfVersion(ended.record));
     }
     if (gaps !== undefined) this.#versions.setUnreceived(new Gaps(gaps));
     this.#cleaner.noteVersions(versions.map(({ record }) => record));
     this.#trimVersions();
-  }
-
-  get versionGaps(): Gaps {
-    return this.#versions.gaps;
   }
 
   get versionsFrom(): number {
@@ -485,11 +434,11 @@ export class MemoryStore implements Store {
       const previous = keptBody(outcome.previous);
       if (previous !== undefined) {
         replaced.add(previous);
-        this.#staged.bytes.noteReleased(previous);
+        this.#versions.bytes.noteReleased(previous);
       }
     } else if (body !== undefined) this.#keepBodyOfVersion(record.sha256, body);
     this.#commits++;
-    this.#staged.noteWritten(record);
+    this.#versions.noteWritten(record);
     if (isNew && !this.#records.isNewContent(record)) this.#trimmer.noteStored(bytesOfVersion(record));
     return outcome;
   }
@@ -519,19 +468,15 @@ export class MemoryStore implements Store {
   #chooseFor(bytes: number, body: NewBody): readonly Droppable[] | undefined {
     const missing = bytes - this.#memoryLeft();
     if (missing <= 0) return [];
-    const census = takeCensusNow(this.#kept, { wantedBytes: missing });
-    const choice = { census, kept: this.#kept, upTo: lastGroupFor(body) };
+    const census = takeCensusNow(this.#versions, { wantedBytes: missing });
+    const choice = { census, kept: this.#versions, upTo: lastGroupFor(body) };
     const first = chooseForFullDisk(missing, choice);
     const chosen = first.length > 0 ? first : chooseForReplacing(missing, { ...body, ...choice, wantedBytes: missing });
     return chosen.length > 0 ? chosen : undefined;
   }
 
-  get versionsExpired(): number {
-    return Math.max(0, this.#versions.oldest);
-  }
-
   get versionBytes(): number {
-    return this.#versions.bytes;
+    return this.#versions.versionBytes;
   }
 
   get storedVersionBytes(): number {
@@ -539,23 +484,11 @@ export class MemoryStore implements Store {
   }
 
   get deletedBytes(): number {
-    return takeCensusNow(this.#kept, { wantedBytes: 0 }).lastCopies.deletedBytes;
-  }
-
-  get logBytes(): number {
-    return 0;
+    return takeCensusNow(this.#versions, { wantedBytes: 0 }).lastCopies.deletedBytes;
   }
 
   get versionBytesMax(): number {
-    return this.#versions.areKept ? versionSpace(this.#space, this.#versions.bytes) : 0;
-  }
-
-  get keepMs(): number {
-    return this.#versions.keepMs;
-  }
-
-  get keepsVersions(): boolean {
-    return this.#versions.areKept;
+    return this.#versions.areKept ? versionSpace(this.#space, this.#versions.versionBytes) : 0;
   }
 
   /** The space for files and versions together. */
@@ -587,7 +520,7 @@ export class MemoryStore implements Store {
   #releaseDropped(): void {
     const dropped = this.#versions.takeDropped();
     this.#commits++;
-    for (const sha256 of dropped) this.#staged.bytes.noteReleased(sha256);
+    for (const sha256 of dropped) this.#versions.bytes.noteReleased(sha256);
     this.#cleaner.release(dropped);
   }
 

@@ -2,17 +2,18 @@
 import { factOf } from "../../protocol/records/facts.ts";
 import { type FileRecord, stagingFolder } from "../../ring/file_record.ts";
 import { BodyReferences } from "../body.ts";
-import { ExpiryClock } from "../versions/expiry_clock.ts";
 import { findHalfSave, GapEdges } from "../versions/gap_edges.ts";
 import { type RemovalReason, Removals } from "../versions/removals.ts";
+import { Retention } from "../versions/retention.ts";
+import type { MemoryRecords } from "./memory_records.ts";
+import { StagedBytes } from "../space/staged_bytes.ts";
 import { SortedList, SortedNames } from "../sorted_list.ts";
-import { StagingNeeds, withCommandOf } from "../space/staging_needs.ts";
+import { type StagedPage, type StagingArea, StagingNeeds, withCommandOf } from "../space/staging_needs.ts";
 import type { EndedVersion, VersionsOptions } from "../store.ts";
 import { compareName, keptBody } from "../store_rules.ts";
-import type { LastCopies } from "../versions/last_copies.ts";
 import { surplusOf } from "../versions/thinning.ts";
-import type { BodyUse, Droppable } from "../versions/version_choice.ts";
-import { Gaps, MissingVersions } from "../versions/version_gaps.ts";
+import type { BodyUse, Droppable, KeptVersions } from "../versions/version_choice.ts";
+import { Gaps } from "../versions/version_gaps.ts";
 import {
   bytesOfVersion,
   type EndCursor,
@@ -21,10 +22,8 @@ import {
   hasVersions,
   isLogged,
   isStaged,
-  keepMsDefault,
   purgedBefore,
   readEndCursor,
-  receivedAt,
   stagedMs,
   type VersionOptions,
   versionsMax,
@@ -35,16 +34,15 @@ interface NumberedVersion extends EndedVersion {
   readonly id: number;
 }
 
-/** All versions of a store. */
-export class MemoryVersions {
-  readonly removals = new Removals(() => this.#date());
-  readonly edges: GapEdges;
+/** All versions and staged files of a store. */
+export class MemoryVersions extends Retention implements KeptVersions, StagingArea {
+  readonly removals: Removals = new Removals(() => this.date);
+  readonly edges: GapEdges = new GapEdges(this, { notes: new Map(), missing: this.missing });
   readonly needs: StagingNeeds;
-  readonly keepMs: number;
-  readonly keepAtLeastMs: number;
-  readonly lastCopies: LastCopies | undefined;
-  readonly #date: () => number;
-  readonly #expiry: ExpiryClock;
+  readonly bytes: StagedBytes = new StagedBytes(this);
+  /** The space that all versions take ({@linkcode bytesOfVersion}). */
+  versionBytes = 0;
+  readonly #files: MemoryRecords;
   /** In the order of their ends. */
   readonly #versions = new SortedList<EndCursor, NumberedVersion>(compareEnds);
   /** The versions of each name, the newest first. */
@@ -61,62 +59,22 @@ export class MemoryVersions {
   readonly #byBody = new Map<string, Set<NumberedVersion>>();
   readonly #stagedBodies = new BodyReferences();
   readonly #dropped = new Set<string>();
-  #bytes = 0;
   #count = 0;
-  readonly #missing: MissingVersions;
-  readonly #look: (name: string) => FileRecord | undefined;
 
-  /** `look` finds the current record of a name. Only `keepAtLeastMs` needs it. */
-  constructor(options: VersionOptions = {}, look: (name: string) => FileRecord | undefined = () => undefined) {
-    this.#look = look;
+  constructor(files: MemoryRecords, options: VersionOptions) {
+    super(options, new Gaps({ until: (options.date ?? Date.now)() }));
+    this.#files = files;
     this.needs = new StagingNeeds(options.now);
-    this.keepMs = options.keepMs ?? keepMsDefault;
-    this.keepAtLeastMs = options.keepAtLeastMs ?? 0;
-    this.lastCopies = options.lastCopies;
-    this.#date = options.date ?? Date.now;
-    this.#expiry = new ExpiryClock(options);
-    this.#missing = new MissingVersions(new Gaps({ until: this.#date() }));
-    this.edges = new GapEdges(this, { notes: new Map(), missing: this.#missing });
   }
 
   /** See {@linkcode Store.versionsFrom}. */
   get from(): number {
-    return Math.max(this.#missing.completeFrom, this.oldest);
-  }
-
-  /** See {@linkcode Store.versionGaps}. */
-  get gaps(): Gaps {
-    return this.#missing.all.plus(new Gaps({ until: this.oldest }));
+    return Math.max(this.missing.completeFrom, this.oldest);
   }
 
   /** Sets the gaps that are left after a fetch from other servers. */
   setUnreceived(gaps: Gaps): void {
-    this.#missing.unreceived = gaps;
-  }
-
-  /** See {@linkcode Store.mayLack}. */
-  mayLack(ended: number, name: string): boolean {
-    return ended <= this.oldest || ended <= this.#missing.until(name);
-  }
-
-  /** The space that all versions take ({@linkcode bytesOfVersion}). */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
-  /** Milliseconds since 1970. */
-  get date(): number {
-    return this.#date();
-  }
-
-  /** Whether versions are kept at all. */
-  get areKept(): boolean {
-    return this.keepMs > 0;
-  }
-
-  /** The end of the oldest versions that are kept, in milliseconds since 1970. */
-  get oldest(): number {
-    return this.#expiry.oldest;
+    this.missing.unreceived = gaps;
   }
 
   /** Whether a version or a staged file refers to a body. */
@@ -129,32 +87,38 @@ export class MemoryVersions {
     return this.#byName.get(name) ?? [];
   }
 
-  /** The current record of a name and its versions, the newest first. */
+  look(name: string): FileRecord | undefined {
+    return this.#files.get(name);
+  }
+
+  has({ name, stamp }: FileRecord): boolean {
+    return this.of(name).some(({ record }) => record.stamp === stamp);
+  }
+
+  /** No version is held: memory has no other users that could fill it. */
+  isHeld(): boolean {
+    return false;
+  }
+
+  dependentsOf(): readonly string[] {
+    return [];
+  }
+
   recordsOf(name: string): readonly FileRecord[] {
-    return [this.#look(name) ?? [], this.of(name).map(({ record }) => record)].flat();
+    return [this.look(name) ?? [], this.of(name).map(({ record }) => record)].flat();
   }
 
   versionBefore({ name, stamp }: FileRecord): NumberedVersion | undefined {
     return this.of(name).find(({ record }) => record.stamp < stamp);
   }
 
-  /** A version that a write has just made. See {@linkcode receivedAt}. */
-  received(version: EndedVersion): EndedVersion {
-    return receivedAt(version, this.#date());
-  }
-
-  /**
-   * Keeps a version, unless it is too old or here already, and up to `max` of its name. Returns whether it was kept.
-   */
-  add(
-    { record, ended }: EndedVersion,
-    { max = versionsMax, current }: { max?: number | undefined; current: FileRecord | undefined },
-  ): boolean {
+  /** Keeps a version, unless it is too old or here already, and up to `max` of its name. */
+  add({ record, ended }: EndedVersion, max = versionsMax): void {
     const { name, stamp } = record;
     const others = this.#byName.get(name) ?? [];
-    if (this.keepMs === 0 || !hasVersions(name) || ended <= this.oldest) return false;
+    if (this.keepMs === 0 || !hasVersions(name) || ended <= this.oldest) return;
     const older = others.findIndex((other) => other.record.stamp <= stamp);
-    if (others[older]?.record.stamp === stamp) return false;
+    if (others[older]?.record.stamp === stamp) return;
     const version = { record, ended, id: ++this.#count };
     this.#versions.add(version);
     if (isLogged(record)) this.log.add(formatLogCursor(record));
@@ -165,11 +129,9 @@ export class MemoryVersions {
     others.splice(older === -1 ? others.length : older, 0, version);
     this.#refer(version, +1);
     this.edges.noteAdded(record);
-    const surplus = others.length > max
-      ? surplusOf(others, current, { keepsFirst: this.keepAtLeastMs > 0, moments: this.needs.users?.previews.moments })
-      : [];
-    for (const one of surplus) this.#drop(one, "number");
-    return true;
+    if (others.length <= max) return;
+    const options = { keepsFirst: this.keepAtLeastMs > 0, moments: this.needs.users?.previews.moments };
+    for (const one of surplusOf(others, this.look(name), options)) this.#drop(one, "number");
   }
 
   /** Keeps a staged file for `stagedMs` from now on. */
@@ -177,13 +139,27 @@ export class MemoryVersions {
     const known = this.#staged.get(write.name)?.record;
     const record = known === undefined ? write : withCommandOf(write, known);
     this.#staged.delete(record.name);
-    this.#staged.set(record.name, { record, until: this.#date() + stagedMs });
+    this.#staged.set(record.name, { record, until: this.date + stagedMs });
     this.#stagedBodies.add(record);
   }
 
-  /** The staged files, in the order in which they were last staged. */
-  get staged(): readonly FileRecord[] {
-    return [...this.#staged.values()].map(({ record }) => record);
+  /** Returns all staged files as one page. */
+  pages(): readonly StagedPage[] {
+    const files = [...this.#staged.values()].map(({ record }) => ({
+      ...record,
+      isShared: this.isShared(record.sha256),
+    }));
+    return [{ files, from: [], isLast: true }];
+  }
+
+  findUnshared(sha256: string): FileRecord | undefined {
+    return this.isShared(sha256) ? undefined : this.#staged.get(stagingFolder + sha256)?.record;
+  }
+
+  /** Updates the running total of the staged files after a record was written, or refused. */
+  noteWritten({ name, sha256 }: FileRecord): void {
+    if (isStaged(name)) this.bytes.noteStaged(sha256);
+    else if (this.isShared(sha256)) this.bytes.noteUsed(sha256);
   }
 
   #dropStaged(name: string): void {
@@ -197,7 +173,7 @@ export class MemoryVersions {
   /** Drops the versions and staged files that are too old. */
   expire(): void {
     for (const [name, { record, until }] of this.#staged) {
-      if (until > this.#expiry.time) break;
+      if (until > this.expiry.time) break;
       if (!this.needs.isDue(record.sha256)) this.#dropStaged(name);
     }
     for (;;) {
@@ -207,8 +183,8 @@ export class MemoryVersions {
     }
   }
 
-  /** See `KeptVersions.useOf`, for a body that no file has. */
   useOf({ sha256, size }: FileRecord): BodyUse {
+    if (this.#files.hasFileWith(sha256)) return { user: "file", versions: 0, bytes: size };
     const versions = this.withBody(sha256);
     const stagedAt = (this.#staged.get(stagingFolder + sha256)?.until ?? -Infinity) - stagedMs;
     const isStagedAgain = versions.every(({ ended }) => ended < stagedAt) ||
@@ -229,15 +205,15 @@ export class MemoryVersions {
 
   /** Drops a version, and notes that it is missing. */
   #lose(version: NumberedVersion, reason: RemovalReason): void {
-    this.#missing.dropped.add(version.ended, reason === "time" ? undefined : version.record.name);
+    this.missing.dropped.add(version.ended, reason === "time" ? undefined : version.record.name);
     this.#drop(version, reason);
     const half = reason === "time" ? undefined : findHalfSave(version.record, this);
     if (half !== undefined) this.#drop(half, reason);
   }
 
-  /** Whether a version has a body. A staged file does not count. */
-  isUsed(sha256: string): boolean {
-    return this.#byBody.has(sha256);
+  /** Whether a file or a version has a body. A staged file does not count. */
+  isShared(sha256: string): boolean {
+    return this.#files.hasFileWith(sha256) || this.#byBody.has(sha256);
   }
 
   /** The versions that have a body. */
@@ -256,7 +232,7 @@ export class MemoryVersions {
   purge(name: string, mark: FileRecord): void {
     for (const version of [...this.of(name)]) {
       if (version.record.stamp >= purgedBefore(mark)) continue;
-      if (factOf(mark, "keepsContent")) this.#missing.dropped.add(version.ended, name);
+      if (factOf(mark, "keepsContent")) this.missing.dropped.add(version.ended, name);
       this.#drop(version, "purge");
       this.dropContent(version.record);
     }
@@ -325,7 +301,7 @@ export class MemoryVersions {
 
   /** Counts a version that is kept or dropped. */
   #refer(version: NumberedVersion, change: 1 | -1): void {
-    this.#bytes += change * bytesOfVersion(version.record);
+    this.versionBytes += change * bytesOfVersion(version.record);
     const sha256 = keptBody(version.record);
     if (sha256 === undefined) return;
     const users = this.#byBody.get(sha256) ?? new Set();

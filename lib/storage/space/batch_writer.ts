@@ -35,13 +35,13 @@ const fewRecords = 32;
 
 /** The parts of a store that {@linkcode BatchWriter} uses. */
 export interface BatchWriterParts {
-  readonly self: MemberId;
+  readonly id: MemberId;
   readonly writer: RecordWriter;
   readonly space: DiskSpace;
   readonly eviction: Eviction;
   readonly cleaner: BodyCleaner;
   readonly trimmer: VersionTrimmer;
-  readonly quota: SharedQuota;
+  readonly shared: SharedQuota;
 }
 
 /** Writes the batches and the changes of one store. */
@@ -56,9 +56,9 @@ export class BatchWriter {
 
   /** Writes a batch in one transaction. On a full disk, only the writes that bring content may drop versions. */
   write(batch: readonly RecordWrite[]): readonly WriteOutcome[] {
-    const { eviction, quota, space, writer } = this.#parts;
+    const { eviction, shared, space, writer } = this.#parts;
     const write = (isFull: boolean) => ifSpace("write records", () => this.#commit(batch, { isFull }))?.outcomes;
-    if (!quota.admitsBatch(batch)) {
+    if (!shared.admitsBatch(batch)) {
       return (batch.length === 1 ? write(true) : undefined) ?? this.#writeHalves(batch);
     }
     const quickly = space.isFull ? undefined : write(false);
@@ -87,7 +87,7 @@ export class BatchWriter {
       const { following = 0, forPreview, replaces = [record.name] } = isStaged(record.name)
         ? needOf(factsOf(record))
         : {};
-      return { following: stampOwner(record.stamp) === this.#parts.self ? 0 : following, forPreview, replaces };
+      return { following: stampOwner(record.stamp) === this.#parts.id ? 0 : following, forPreview, replaces };
     });
     const besides = needs.reduce((least, { following }) => Math.min(least, following), Infinity);
     const replaces = [...new Set(needs.flatMap(({ replaces }) => replaces))];
@@ -110,8 +110,8 @@ export class BatchWriter {
 
   /** Whether the disk has space for the rows of a change. Only a change that brings content drops versions for them. */
   findSpaceFor(records: readonly FileRecord[]): boolean {
-    const { eviction, quota, space, writer } = this.#parts;
-    if (!quota.admitsChange(records)) return false;
+    const { eviction, shared, space, writer } = this.#parts;
+    if (!shared.admitsChange(records)) return false;
     const bytes = bytesOfRows(records);
     const lacking = () => bytes - (space.bytesLeft ?? Infinity);
     if (!space.isFull && lacking() < 0) return true;

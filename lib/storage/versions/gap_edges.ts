@@ -4,7 +4,7 @@
  * 1. **Whether the next content is the first one of its file.** Otherwise `--keep-at-least` would protect the oldest
  *    copy of a nightly dump, week after week, or no photo that began as an empty file.
  * 2. **The time at which the previous version was replaced.** That is usually its end. But a server that was away ends a
- *    version when it catches up (`receivedAt`), and a restore would fill the gap with that version. If the store
+ *    version when it catches up (`Retention.received`), and a restore would fill the gap with that version. If the store
  *    has skipped the next version, that time is unknown: it may have missed further ones.
  */
 import type { FileRecord } from "../../ring/file_record.ts";

@@ -53,9 +53,9 @@ export class OfferedVersions {
       recordsOf: (name): FileRecord[] => [store.look(name) ?? [], versionsOf(name).map(({ record }) => record)].flat(),
       page({ after, limit }) {
         const page: EndedVersion[] = [];
-        for (const name of names.from(after)) {
+        for (const name of names.within({ after })) {
           if (page.length >= limit) break;
-          if (name !== after) { for (const version of versionsOf(name)) page.push(version); }
+          for (const version of versionsOf(name)) page.push(version);
         }
         return page;
       },

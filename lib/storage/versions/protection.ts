@@ -13,7 +13,7 @@
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { RecordWrite } from "../../ring/step.ts";
 import { isExempt, isPublishedIn, type LastCopies, lastCopyMs, supersededBytes } from "./last_copies.ts";
-import type { Census, KeptVersions, ProtectedPlace } from "./version_choice.ts";
+import type { Census, MeasuredVersions, ProtectedPlace } from "./version_choice.ts";
 import type { VersionGauge } from "./version_gauge.ts";
 import { hasVersions, isStaged, marginOf, quotaOfVersions, type StoreSpace } from "./version_rules.ts";
 
@@ -24,16 +24,12 @@ const freeShare = 1 / 20;
 const refusalMs = 25 * 3_600_000;
 
 /** The store of a {@linkcode Protection}. */
-export interface ProtectionOptions {
-  readonly kept: KeptVersions;
+export interface ProtectionOptions extends MeasuredVersions {
   /** How long versions are kept, in milliseconds. */
   readonly keepMs: number;
   readonly gauge: VersionGauge;
   /** Returns a census of this moment. This may read all versions. */
   readonly census: () => Census;
-  readonly measure: () => StoreSpace;
-  /** The bytes of all versions, with a shared body once for each. */
-  readonly versionBytes: () => number;
   /** The bytes of abandoned files, which `measure` does not count as free. */
   readonly abandonedBytes?: () => number;
 }

@@ -30,7 +30,7 @@ import { type DroppedCopy, folderOf } from "./dropped_files.ts";
 import type { GapEdges } from "./gap_edges.ts";
 import { isExempt, type LastCopies, lastCopyMs, originalMsMin, supersededBytes } from "./last_copies.ts";
 import { firstContentOf, type NamedFile, type ReadRecords, splitIntoFiles, withCurrent } from "./named_files.ts";
-import { bytesOfVersion, versionsMax } from "./version_rules.ts";
+import { bytesOfVersion, type StoreSpace, versionsMax } from "./version_rules.ts";
 
 /** The groups of versions, in the order in which they go. */
 export const groups = ["older", "originals", "lastCopies", "rows"] as const;
@@ -77,6 +77,15 @@ export interface KeptVersions {
   isHeld(sha256: string): boolean;
   /** The bodies that are deltas from this one. */
   dependentsOf(sha256: string): readonly string[];
+}
+
+/** The versions of a store, and their space. */
+export interface MeasuredVersions {
+  readonly kept: KeptVersions;
+  /** The bytes of all versions, with a shared body once for each. */
+  readonly versionBytes: () => number;
+  /** Measures the space quickly. */
+  readonly measure: () => StoreSpace;
 }
 
 /** A body with all its versions, or one version that takes only its row. Times are in milliseconds since 1970. */

@@ -3,7 +3,7 @@
  * also if a file has it: after a rename, they may be larger than the disk.
  */
 import { systemClock } from "../../runtime/clock.ts";
-import { bytesIn, type Census, hasProtectionEnded, type KeptVersions, takeCensus } from "./version_choice.ts";
+import { bytesIn, type Census, hasProtectionEnded, type MeasuredVersions, takeCensus } from "./version_choice.ts";
 
 /** After a census of several steps, the next one waits so many times as long as its steps took. */
 const pauseFactor = 50;
@@ -15,10 +15,7 @@ const pauseFactor = 50;
 const restFactor = 10;
 
 /** The store of a {@linkcode VersionGauge}. */
-export interface VersionGaugeOptions {
-  readonly kept: KeptVersions;
-  /** The bytes of all versions, with a shared body once for each. */
-  readonly versionBytes: () => number;
+export interface VersionGaugeOptions extends Omit<MeasuredVersions, "measure"> {
   /** Changes with each write. */
   readonly digest: () => bigint;
   /** A monotonic clock, in milliseconds. */
@@ -31,6 +28,8 @@ export interface VersionGaugeOptions {
 export class VersionGauge {
   readonly #options: VersionGaugeOptions;
   readonly #failed = Promise.withResolvers<unknown>();
+  /** Resolves with the error if a census fails. */
+  readonly failed = this.#failed.promise;
   /** The `versionBytes` at the last census, and how many of them took no space. */
   #last = { versionBytes: 0, sharedBytes: 0 };
   /** The protected versions at the last census, and the `digest` at its beginning. */
@@ -39,11 +38,6 @@ export class VersionGauge {
 
   constructor(options: VersionGaugeOptions) {
     this.#options = options;
-  }
-
-  /** Resolves with the error if a census fails. */
-  get failed(): Promise<unknown> {
-    return this.#failed.promise;
   }
 
   /** Exact for some hundred versions. With more, a census runs in the background, and later calls have its result. */

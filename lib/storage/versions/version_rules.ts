@@ -29,12 +29,6 @@ export const keepMsDefault = 30 * dayMs;
 /** How long a staged file is kept, in milliseconds ({@linkcode stagingFolder}). */
 export const stagedMs = 7 * dayMs;
 
-/**
- * A version that a store gets later than this after its end counts as ended then, in milliseconds. Clocks differ as
- * much.
- */
-const lateMsMin = 60 * 1000;
-
 /** The most versions of one name after a write of new content. Renames and undos may add as many again. */
 export const versionsMax = 100;
 
@@ -221,21 +215,13 @@ export function isLogged(record: FileRecord): boolean {
 
 /**
  * Returns the record that becomes a version through a write, if any: the replaced record, or the written one if the
- * store has a newer one. The version ends at the time of the newer record; see also {@linkcode receivedAt}.
+ * store has a newer one. The version ends at the time of the newer record; see also `Retention.received`.
  */
 export function endedIn({ record }: RecordWrite, outcome: WriteOutcome): EndedVersion | undefined {
   const previous = "previous" in outcome ? outcome.previous : undefined;
   if (previous === undefined || previous.stamp === record.stamp) return undefined;
   const [older, newer] = outcome.outcome === "stored" ? [previous, record] : [record, previous];
   return { record: older, ended: stampMillis(newer.stamp) };
-}
-
-/**
- * Moves the end of a version to the time at which a store has made it, if that is much later: the store was away, or
- * the clock of the newer record was behind. So every version is kept for the whole time.
- */
-export function receivedAt(version: EndedVersion, date: number): EndedVersion {
-  return date - version.ended > lateMsMin ? { ...version, ended: Math.floor(date) } : version;
 }
 
 /** The name whose versions a record purges, if it is a mark in `purgedFolder`. */

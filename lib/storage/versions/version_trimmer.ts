@@ -11,7 +11,7 @@ import {
   chooseVersions,
   type Droppable,
   groups,
-  type KeptVersions,
+  type MeasuredVersions,
   takeCensus,
 } from "./version_choice.ts";
 import { excessOf, marginOf, type StoreSpace } from "./version_rules.ts";
@@ -27,14 +27,9 @@ const waitShare = 1 / 20;
 const dropsAtOnce = 256;
 
 /** The store of a {@linkcode VersionTrimmer}. */
-export interface VersionTrimmerOptions {
-  readonly kept: KeptVersions;
-  /** Measures the space quickly. */
-  readonly measure: () => StoreSpace;
+export interface VersionTrimmerOptions extends MeasuredVersions {
   /** Measures it in steps, if `measure` may find less space than there is. */
   readonly measureExactly?: () => Generator<void, StoreSpace>;
-  /** The bytes of all versions, with a shared body once for each. */
-  readonly versionBytes: () => number;
   readonly drop: (chosen: readonly Droppable[]) => void;
   /** Drops some abandoned files. Returns whether there were any. */
   readonly dropAbandoned?: () => boolean;

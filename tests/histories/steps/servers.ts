@@ -193,7 +193,7 @@ export const wait: StepKind<{ readonly days: number }> = {
       await waitUntil("old versions are dropped", () =>
         ring.live.every(({ store }) => {
           const [oldest] = store.endedAfter({ after: "0", limit: 1 }).versions;
-          return oldest === undefined || oldest.ended > store.versionsExpired;
+          return oldest === undefined || oldest.ended > store.retention.oldest;
         }));
       await endGrants({ actor, model });
       return done;

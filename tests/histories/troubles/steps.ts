@@ -388,7 +388,7 @@ const idle: TroubleKind<{ readonly minutes: number }> = {
     if (wasLate !== home.isBackupLate) noteWorse(texts.backup, { home, status });
     const hasty = home.ring.live.find((server) =>
       server.isBare &&
-      server.store.versionsExpired > Date.now() - yearMs
+      server.store.retention.oldest > Date.now() - yearMs
     );
     if (hasty !== undefined) {
       return { wrong: `${hasty.name} has forgotten --keep-versions, and lets versions expire early` };

@@ -12,19 +12,19 @@ export const versionMutants: readonly Mutant[] = [
   {
     name: "a body is removed with its version although a file needs it",
     file: "lib/storage/memory/memory_records.ts",
-    find: "this.#references.has(sha256) || this.#versions",
-    replace: "this.#versions",
+    find: "this.#references.has(sha256) || this.versions",
+    replace: "this.versions",
   },
   {
     name: "a body is removed with its version although another version needs it",
     file: "lib/storage/memory/memory_records.ts",
-    find: "this.#references.has(sha256) || this.#versions?.needsBody(sha256) === true",
+    find: "this.#references.has(sha256) || this.versions.needsBody(sha256)",
     replace: "this.#references.has(sha256)",
   },
   {
     name: "a purge does not remove existing versions",
     file: "lib/storage/memory/memory_records.ts",
-    find: "this.#versions?.purge(purged, record);",
+    find: "this.versions.purge(purged, record);",
     replace: "",
   },
   {
