@@ -87,7 +87,7 @@ export function scanOverlaid(
 }
 
 /** Reads all pages of a list. */
-function* readPages(options: ScanOptions, read: (options: ScanOptions) => FileRecord[]): Generator<FileRecord> {
+export function* readPages(options: ScanOptions, read: (options: ScanOptions) => FileRecord[]): Generator<FileRecord> {
   for (let { after = "", limit } = options;;) {
     const page = read({ ...options, after, limit });
     yield* page;
