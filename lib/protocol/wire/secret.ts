@@ -102,7 +102,7 @@ export class Secret {
   /** Derives a key for one purpose: 32 bytes, from which the secret cannot be computed. */
   derive(purpose: string, facts: readonly string[]): Uint8Array {
     // JSON separates the facts. Otherwise `["ab", "c"]` and `["a", "bc"]` would have the same HMAC.
-    return createHmac("sha256", this.#text).update(JSON.stringify([purpose, ...facts])).digest();
+    return hmacOf(this.#text, JSON.stringify([purpose, ...facts]));
   }
 
   /** Whether a proof is valid for these facts. The comparison takes constant time. */
@@ -154,4 +154,8 @@ function isSame(one: string, other: string): boolean {
 function hashOf(text: string): Uint8Array {
   // `hash` takes a third of the time if it returns a text.
   return Buffer.from(hash("sha256", text, "hex"), "hex");
+}
+
+function hmacOf(key: string, text: string): Uint8Array {
+  return createHmac("sha256", key).update(text).digest();
 }
