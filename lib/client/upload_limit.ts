@@ -17,10 +17,15 @@ const expectedRate = 125;
  *
  * A server stores small files together, so more uploads at the same time are faster. On a slow link they only make each
  * other slower, until they time out.
+ *
+ * As in TCP, the limit grows quickly until it is first halved, and then by one for each round of uploads. Otherwise many
+ * connections would open at once, wait for each other at a busy server, and be closed again.
  */
 export class UploadLimit {
   #max = uploadsAtFirst;
   #running = 0;
+  /** The quick uploads since the limit has changed; absent until it is first halved. */
+  #quickCount: number | undefined;
   readonly #waiting: (() => void)[] = [];
 
   /** How many uploads may run now. */
@@ -49,7 +54,7 @@ export class UploadLimit {
   /** Like {@linkcode end}, but the caller keeps its turn for another upload. */
   noteUpload({ size, ms }: { readonly size: number; readonly ms: number }): void {
     const delayMs = ms - size / expectedRate;
-    if (delayMs <= quickMs) this.#max = Math.min(uploadsMax, this.#max + 1);
+    if (delayMs <= quickMs) this.#grow();
     else if (delayMs > slowMs) this.#halve();
     this.#admit();
   }
@@ -59,7 +64,14 @@ export class UploadLimit {
     if (delayMs > queuedMs) this.#halve();
   }
 
+  #grow(): void {
+    if (this.#quickCount !== undefined && ++this.#quickCount < this.#max) return;
+    this.#quickCount &&= 0;
+    this.#max = Math.min(uploadsMax, this.#max + 1);
+  }
+
   #halve(): void {
+    this.#quickCount = 0;
     this.#max = Math.max(1, Math.floor(this.#max / 2));
   }
 

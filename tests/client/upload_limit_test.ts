@@ -47,3 +47,13 @@ Deno.test("UploadLimit starts another upload when one ends without a file", asyn
   await settled();
   assertEquals(begun(), uploadsAtFirst + 1);
 });
+
+Deno.test("UploadLimit allows one more for each round of uploads after a connection has had to wait", () => {
+  const limit = new UploadLimit();
+  limit.noteConnection(1000);
+  const limits = Array.from({ length: 9 }, () => {
+    limit.noteUpload({ size: 1000, ms: 10 });
+    return limit.max;
+  });
+  assertEquals(limits, [4, 4, 4, 5, 5, 5, 5, 5, 6]);
+});
