@@ -1,14 +1,12 @@
 /**
- * `receiveSmall` is a shortcut for many small files, with few requests. `receive` gets the rest, and reports errors.
- */
-
-/**
  * Downloads files, for `ring get`, `ring backup` and `ring mirror`.
  *
  * 1. It requests several files ahead over one connection, so that a distant server does not cost a round trip for each.
  * 2. It writes each file under a temporary name. The caller renames the complete file.
  * 3. If the connection ends, it connects again, perhaps to another server, and goes on with the same file.
  * 4. Of a large file, it gets only the pieces that this machine lacks (`receive_pieces.ts`).
+ *
+ * `receiveSmall` is a shortcut for many small files, with few requests. `receive` gets the rest, and reports errors.
  */
 import { existsSync } from "node:fs";
 import type { Download, GetOptions, RingClient } from "../client/client.ts";

@@ -3,8 +3,6 @@
  *
  * A content that the folder has already is put at its path, and is not downloaded again.
  */
-
-/** The folder of one backup, and its list. The list calls a file complete only when the file is on the disk. */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { optional } from "../../protocol/field.ts";

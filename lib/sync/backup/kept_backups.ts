@@ -1,11 +1,4 @@
 /**
- * The list of each backup records two facts, which decide which earlier backups the next one deletes:
- *
- * - **The retention**: `--keep` and `--keep-monthly`. A flag that is left out has its last value.
- * - **The held backups**: the last one before each large cleanup. It stays until somebody gives `--yes`.
- */
-
-/**
  * Kept backups (`ring backup --keep`, `--keep-monthly`): each has a folder of its own, which is named after its time:
  *
  * ```
@@ -17,6 +10,11 @@
  * Each folder has all files. Those that have not changed are hard links to the same file, and take no more space, as
  * with `rsync --link-dest`. So a file in a backup is never changed, only replaced. On a disk without hard links, each
  * backup downloads all files.
+ *
+ * The list of each backup records two facts, which decide which earlier backups the next one deletes:
+ *
+ * - **The retention**: `--keep` and `--keep-monthly`. A flag that is left out has its last value.
+ * - **The held backups**: the last one before each large cleanup. It stays until somebody gives `--yes`.
  */
 import { basename, dirname, join } from "node:path";
 import { logger } from "../../runtime/log.ts";

@@ -1,6 +1,8 @@
-/** Each SQLite database is restored with the logs that it had, as any other log would corrupt it. */
-
-/** Chooses the files of a backup that a restore has to upload, and checks them. */
+/**
+ * Chooses the files of a backup that a restore has to upload, and checks them.
+ *
+ * Each SQLite database is restored with the logs that it had, as any other log would corrupt it.
+ */
 import { dirname, join } from "node:path";
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";

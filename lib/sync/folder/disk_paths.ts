@@ -1,5 +1,3 @@
-/** A disk may also have another spelling for a name: `ü` can be one character, or `u` and an accent. */
-
 /**
  * Paths on a local disk for the files of a ring. Most have their names as paths. A disk cannot hold all names, so some
  * files get another path:
@@ -12,6 +10,8 @@
  * | `12:30.txt` on Windows, or on a disk for it     | `12_30~5f0c9a41.txt`                          |
  *
  * The digits are the beginning of the SHA-256 of the name, so a file has the same path each time.
+ *
+ * A disk may also have another spelling for a name: `ü` can be one character, or `u` and an accent.
  */
 import { hash } from "node:crypto";
 import { join } from "node:path";

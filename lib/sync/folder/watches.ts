@@ -1,5 +1,3 @@
-/** The events of the system are a parameter, so that tests can send them late, twice or never. */
-
 /**
  * The watches of the system for one tree of folders, with one stream of events.
  *
@@ -15,6 +13,8 @@
  * Deno 2.9 needs this. To try a newer one, call `Deno.watchFs` once for each of 2,000 folders, and save 1,000 files in
  * one of them. If their events arrive as quickly as with a single watcher, a watcher for each folder can replace this
  * file.
+ *
+ * The events of the system are a parameter, so that tests can send them late, twice or never.
  */
 import { system } from "../../runtime/system/system.ts";
 import { isMissing } from "../local_error.ts";

@@ -4,11 +4,6 @@
  * Of a large file, only the bytes travel that the server lacks (`lib/protocol/pieces.ts`). If the connection breaks,
  * its upload goes on over a new one, as long as it makes progress.
  */
-
-/**
- * Uploads one file with a single PUT. Many small files travel in packs instead (`packs.ts`), and a large one in pieces
- * (`put_file.ts`).
- */
 import { createHash, hash } from "node:crypto";
 import { resolve } from "node:path";
 import type { PutOptions, RingClient } from "../../client/client.ts";
