@@ -75,7 +75,7 @@ export function areEqual(standings: readonly Standing[]): boolean {
 
 async function askToVerify(member: Member, { onStatus, ...options }: VerifyOptions): Promise<Verified> {
   using stack = new DisposableStack();
-  const connect = async () => stack.adopt((await open(member, options)).client, (client) => client.close());
+  const connect = async () => stack.adopt((await connectToMember(member, options)).client, (client) => client.close());
   const [client, heartbeat] = [await connect(), await connect()];
   const unreachable = Promise.withResolvers<never>();
   stack.adopt(
@@ -87,7 +87,7 @@ async function askToVerify(member: Member, { onStatus, ...options }: VerifyOptio
 
 async function askStanding(member: Member, options: ConnectOptions): Promise<Standing> {
   try {
-    const { client, status } = await open(member, options);
+    const { client, status } = await connectToMember(member, options);
     client.close();
     return { member, status };
   } catch (error) {
@@ -97,8 +97,8 @@ async function askStanding(member: Member, options: ConnectOptions): Promise<Sta
 }
 
 /** Connects to a member, and checks that the server at its address is still this member. */
-async function open(
-  { id, address }: Member,
+export async function connectToMember(
+  { id, address }: Pick<Member, "id" | "address">,
   options: ConnectOptions,
 ): Promise<{ client: RingClient; status: StatusAnswer }> {
   const client = await RingClient.connect(address, options);

@@ -34,8 +34,7 @@ export async function findSame(
     const record = byName.get(file.name.normalize());
     if (record === undefined) continue;
     if (!lost.has(record.sha256) && await isSame(file, { record, known, tags })) same.add(file);
-    progress.addFile();
-    progress.add(file.size);
+    progress.add(file.size, 1);
   }
   return same;
 }

@@ -56,6 +56,9 @@ export const publicFlag: Flag = { name: "public", help: "allow public IP address
 /** The switch of commands that ask before they destroy something. */
 export const yesFlag: Flag = { name: "yes", synonyms: ["force"], help: "do not ask for confirmation" };
 
+/** The same switch for the commands that take `-y`. */
+export const shortYesFlag: Flag = { name: "yes", short: "y", help: yesFlag.help };
+
 /** The flag of `ring get` and `ring restore` for older versions. */
 export const atFlag: Flag = {
   name: "at",

@@ -391,7 +391,6 @@ async function isFolder(client: RingClient, { name, time }: { name: string; time
   return steps.length > 0 || await hasFiles(client, `${name}/`);
 }
 
-/** A plan, and how to report it. */
 interface PlanOutput {
   readonly steps: readonly PlannedStep[];
   readonly json: Record<string, unknown>;

@@ -17,8 +17,7 @@ import { openBackup } from "../../sync/backup/restore_plan.ts";
 import { hashFile, openFile } from "../../sync/folder/read_file.ts";
 import { localFailure } from "../../sync/local_error.ts";
 import type { CommandContext, Outcome } from "../context.ts";
-import { exitCode } from "../errors.ts";
-import { failureJson } from "../failure.ts";
+import { failedOutcome } from "../failure.ts";
 import type { BackupSource } from "./restore.ts";
 
 /** How many files are uploaded at the same time. They share the syncs of the server's disk. */
@@ -62,8 +61,7 @@ export async function restoreLost(
   if (missing.length === 0) return { json };
   const message = "Some files are not restored: use another backup, upload them again, or delete them";
   context.warn(message);
-  const error = failureJson({ kind: "failed", message, exitCode: exitCode.failed });
-  return { exitCode: exitCode.failed, json: { ...json, error } };
+  return failedOutcome(json, message);
 }
 
 /** Lists the lost files with this name, or in this folder. */

@@ -15,7 +15,7 @@ import { printNote } from "../output.ts";
 import { gradeClass } from "./class_report.ts";
 import { gradeDefaults, gradeGroups } from "./grade_flags.ts";
 import { LabLinks } from "./lab_links.ts";
-import { printSetupError, StudentReport } from "./student_report.ts";
+import { printResult, printSetupError, printSummary, printTasks } from "./student_report.ts";
 
 /** How long a server may take for one line, in real milliseconds. */
 const answerMs = 5_000;
@@ -51,7 +51,7 @@ Exit codes
     if (template !== undefined) return await writeTemplate(context, readLanguage(template));
     if (given.has("tasks")) {
       const chosen = readTasks(given.value("task"));
-      new StudentReport(context).printTasks(chosen);
+      printTasks(context, chosen);
       return { json: { tasks: chosen.map(({ number, title, goal }) => ({ task: number, title, goal })) } };
     }
     return { exitCode: await gradeAll(context, given, await readSubmissions(given, program)), json: {} };
@@ -105,12 +105,11 @@ async function gradeStudent(
   submission: Submission,
   { settings, links, context, all }: { settings: Settings; links: LabLinks; context: CommandContext; all: boolean },
 ): Promise<boolean> {
-  const report = new StudentReport(context);
   let holding = 0;
   let isTold = false;
   try {
     for await (const result of gradeSubmission(submission, { ...settings, shrinks: true })) {
-      await report.printResult(result, { links, tellsStory: !isTold });
+      await printResult(context, result, { links, tellsStory: !isTold });
       if (result.verdict === "holds") holding++;
       else if (all) isTold = true;
       else return false;
@@ -120,7 +119,7 @@ async function gradeStudent(
     printSetupError(submission, error);
     return false;
   }
-  report.printSummary({ holding, played: settings.tasks.length });
+  printSummary(context, { holding, played: settings.tasks.length });
   return holding === settings.tasks.length;
 }
 

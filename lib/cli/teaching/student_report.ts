@@ -20,68 +20,60 @@ const titleWidth = widthOf(tasks.map(({ title }) => title));
 const unansweredHint = "Which message was the server waiting for before it would answer? Look whether it was sent, " +
   "to whom, and with which type.";
 
-/** The report on one program. */
-export class StudentReport {
-  readonly #context: CommandContext;
-
-  constructor(context: CommandContext) {
-    this.#context = context;
+/** Prints the goal of each task. */
+export function printTasks(context: CommandContext, chosen: readonly Task[]): void {
+  for (const task of chosen) {
+    context.printExactly(heading(task).trimEnd());
+    printParagraph(context, task.goal);
+    context.printExactly("");
   }
+}
 
-  /** Prints the goal of each task. */
-  printTasks(chosen: readonly Task[]): void {
-    for (const task of chosen) {
-      this.#context.printExactly(heading(task).trimEnd());
-      this.#printParagraph(task.goal);
-      this.#context.printExactly("");
-    }
+/** Prints the verdict of a task, and for a broken task its reason or its whole story. */
+export async function printResult(
+  context: CommandContext,
+  result: Result,
+  { links, tellsStory }: { links: LabLinks; tellsStory: boolean },
+): Promise<void> {
+  const { green, dim } = painterFor(Deno.stdout);
+  const title = heading(result.task);
+  if (result.verdict === "skipped") return context.printExactly(title + dim("skipped"));
+  if (result.verdict === "holds") {
+    return context.printExactly(title + green(`holds in ${countText(result.runs, "run")}`));
   }
+  const { task, violation } = result;
+  context.printExactly(`${title}BROKEN in run ${result.runs}`);
+  if (!tellsStory) return printParagraph(context, violation.text);
+  const isAboutTask = violation.rule !== "protocol";
+  context.printExactly("");
+  if (isAboutTask) printParagraph(context, `The task: ${task.goal}\n`);
+  printParagraph(context, `The ${result.isShrunk ? "shortest " : ""}run that breaks it:\n`);
+  printBlock(context, tellStory(result));
+  printParagraph(context, `What went wrong: ${violation.text}\n`);
+  printBlock(context, violation.error?.details ?? []);
+  const hint = violation.rule === "answers" ? `${unansweredHint} ${task.hint}` : task.hint;
+  if (isAboutTask) printParagraph(context, `A hint: ${hint}\n`);
+  const link = await links.shortLinkTo(filmOf(result));
+  if (link !== undefined) context.printExactly(`${indent}Watch it step by step: ${link}\n`);
+}
 
-  /** Prints the verdict of a task, and for a broken task its reason or its whole story. */
-  async printResult(
-    result: Result,
-    { links, tellsStory }: { links: LabLinks; tellsStory: boolean },
-  ): Promise<void> {
-    const { green, dim } = painterFor(Deno.stdout);
-    const title = heading(result.task);
-    if (result.verdict === "skipped") return this.#context.printExactly(title + dim("skipped"));
-    if (result.verdict === "holds") {
-      return this.#context.printExactly(title + green(`holds in ${countText(result.runs, "run")}`));
-    }
-    const { task, violation } = result;
-    this.#context.printExactly(`${title}BROKEN in run ${result.runs}`);
-    if (!tellsStory) return this.#printParagraph(violation.text);
-    const isAboutTask = violation.rule !== "protocol";
-    this.#context.printExactly("");
-    if (isAboutTask) this.#printParagraph(`The task: ${task.goal}\n`);
-    this.#printParagraph(`The ${result.isShrunk ? "shortest " : ""}run that breaks it:\n`);
-    this.#printBlock(tellStory(result));
-    this.#printParagraph(`What went wrong: ${violation.text}\n`);
-    this.#printBlock(violation.error?.details ?? []);
-    const hint = violation.rule === "answers" ? `${unansweredHint} ${task.hint}` : task.hint;
-    if (isAboutTask) this.#printParagraph(`A hint: ${hint}\n`);
-    const link = await links.shortLinkTo(filmOf(result));
-    if (link !== undefined) this.#context.printExactly(`${indent}Watch it step by step: ${link}\n`);
-  }
+/** Prints how many tasks hold. */
+export function printSummary(context: CommandContext, { holding, played }: { holding: number; played: number }): void {
+  if (holding === tasks.length) {
+    context.printExactly("\nAll ten tasks hold. Well done! For rarer cases, add --runs 100 --seed other.");
+  } else if (played > 1) context.printExactly(`\n${holding} of ${played} tasks hold.`);
+}
 
-  /** Prints how many tasks hold. */
-  printSummary({ holding, played }: { holding: number; played: number }): void {
-    if (holding === tasks.length) {
-      this.#context.printExactly("\nAll ten tasks hold. Well done! For rarer cases, add --runs 100 --seed other.");
-    } else if (played > 1) this.#context.printExactly(`\n${holding} of ${played} tasks hold.`);
-  }
+/** Prints a text in indented lines. A line break at its end gives an empty line. */
+function printParagraph(context: CommandContext, text: string): void {
+  for (const line of wrap(plain(text.trimEnd()), columns)) context.printExactly(indent + line);
+  if (text.endsWith("\n")) context.printExactly("");
+}
 
-  /** Prints a text in indented lines. A line break at its end gives an empty line. */
-  #printParagraph(text: string): void {
-    for (const line of wrap(plain(text.trimEnd()), columns)) this.#context.printExactly(indent + line);
-    if (text.endsWith("\n")) this.#context.printExactly("");
-  }
-
-  /** Prints lines as they are, and an empty line after them. */
-  #printBlock(lines: readonly string[]): void {
-    for (const line of lines) this.#context.printExactly(`${indent}  ${plain(line)}`);
-    if (lines.length > 0) this.#context.printExactly("");
-  }
+/** Prints lines as they are, and an empty line after them. */
+function printBlock(context: CommandContext, lines: readonly string[]): void {
+  for (const line of lines) context.printExactly(`${indent}  ${plain(line)}`);
+  if (lines.length > 0) context.printExactly("");
 }
 
 /** Prints why a program cannot be started. */

@@ -269,7 +269,6 @@ class Backup {
   }
 }
 
-/** The changes of the next backup. */
 interface BackupPlan {
   readonly next: NextFiles;
   /** The files that it would fetch. */

@@ -199,7 +199,7 @@ export async function checkRestored(
   },
 ): Promise<readonly LocalFailure[]> {
   const totalBytes = files.reduce((sum, { size }) => sum + size, 0);
-  const progress = context.progress("check", { totalBytes, totalFiles: files.length });
+  using progress = context.progress("check", { totalBytes, totalFiles: files.length });
   const failures: LocalFailure[] = [];
   for (const file of files) {
     const path = join(folder, file.path);
@@ -210,10 +210,8 @@ export async function checkRestored(
       ? await damageOf(path, file)
       : new LocalError(`Cannot restore ${quoteText(file.name)}: ${obstacle}`);
     if (error !== undefined) failures.push({ path, error });
-    progress.addFile();
-    progress.add(file.size);
+    progress.add(file.size, 1);
   }
-  progress.clear();
   return failures;
 }
 

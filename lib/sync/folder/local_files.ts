@@ -128,7 +128,6 @@ export interface FindOptions extends Partial<RingAccess> {
   readonly filesMax?: number;
 }
 
-/** A search in progress. */
 interface Search {
   readonly access: RingAccess;
   readonly destination: Destination;

@@ -25,7 +25,6 @@ export const bytesAtFirst = inlineBytesMax;
  */
 const quickMs = 250;
 
-/** A small file that was read. */
 interface ReadFile extends SmallFile {
   readonly task: Upload;
 }

@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { dirname } from "node:path";
 import { folderOf, saveSettings } from "../../../lib/cli/server/server_folder.ts";
-import { printServiceHealth } from "../../../lib/cli/service/service_health.ts";
+import { printServiceHealth } from "../../../lib/cli/service/install_service.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { AuthorityOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";

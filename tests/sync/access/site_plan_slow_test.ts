@@ -9,8 +9,7 @@ import { type Facts, factsOf, withFacts } from "../../../lib/protocol/records/fa
 import type { Visitors } from "../../../lib/protocol/requests.ts";
 import { emptySha256, type FileRecord } from "../../../lib/ring/file_record.ts";
 import { describeNeeds } from "../../../lib/sync/access/site_move/site_advice.ts";
-import { linesOfPlan, planSite, type RingSurvey } from "../../../lib/sync/access/site_move/site_plan.ts";
-import { planWayBack } from "../../../lib/sync/access/site_move/site_way_back.ts";
+import { linesOfPlan, planSite, planWayBack, type RingSurvey } from "../../../lib/sync/access/site_move/site_plan.ts";
 import { linesOf, type Step } from "../../../lib/sync/send/step.ts";
 
 /** A ring. In `files`, `-` before a name means that nobody reads it, and `+` that a password opens it. */

@@ -9,7 +9,10 @@
  * 3. If a domain shows the site's folder already, nothing moves: the domain would show it. The same holds for a
  *    folder that was the site until `ring site --off`.
  * 4. The plan then works out the readers of each file in a published folder, and compares them with those of today.
+ *
+ * After `ring site --off` (`planWayBack`), marks count again, so they have to say what the site folder has said.
  */
+
 import { guardAmong, usersOf } from "../../../files/access/guards.ts";
 import { redirectsName } from "../../../files/site/redirects.ts";
 import type { SiteHeaders } from "../../../files/site/site_headers.ts";
@@ -17,7 +20,7 @@ import { lineOfRecord, listedFilesMax } from "../../../protocol/change_list.ts";
 import { isClosing, markerLine } from "../../../protocol/internal_files/marker.ts";
 import type { ListedMirror } from "../../../protocol/internal_files/mirror_list.ts";
 import { placeOf } from "../../../protocol/internal_files/names.ts";
-import { isPublished, linesOfPrivacy } from "../../../protocol/internal_files/privacy.ts";
+import { isPublished, linesOfPrivacy, siteNameOf } from "../../../protocol/internal_files/privacy.ts";
 import { factOf, withFacts } from "../../../protocol/records/facts.ts";
 import {
   folderAbove,
@@ -38,6 +41,7 @@ import type { FileRecord } from "../../../ring/file_record.ts";
 import { numberText } from "../../../runtime/counts.ts";
 import { outermostOf } from "../../places.ts";
 import { privateFoldersOf } from "../../public_places.ts";
+import { factsChangeOf, type Step, stepOfLine } from "../../send/step.ts";
 import { namesText, shellWord } from "../../words.ts";
 
 /** A file, and the visitors who read it today. */
@@ -156,7 +160,6 @@ export function folderOfMarker({ name }: FileRecord): string {
   return placeOf(name)?.normalize() ?? "";
 }
 
-/** The private folders that exist. */
 function closedFolders({ markers }: RingSurvey): readonly string[] {
   return markers.filter((marker) => !marker.deleted && isClosing(marker)).map(folderOfMarker);
 }
@@ -354,4 +357,64 @@ export function linesOfPlan({ site, moved, copied, emptyFolders, published }: Si
       more: withFacts(undefined, { moved: { from: "", to: site } }),
     })),
   ];
+}
+
+/** A ring with a site folder. */
+export interface SiteRing {
+  readonly privacy: Privacy & { readonly site: string };
+  readonly files: readonly FileRecord[];
+  /** Also the deleted ones. */
+  readonly markers: readonly FileRecord[];
+  readonly mounts: readonly string[];
+}
+
+/** The two changes of the way back. */
+export interface WayBack {
+  /** The files and folders at the top that are not published. */
+  readonly closed: readonly string[];
+  /** Marks them as private. */
+  readonly closing: readonly Step[];
+  /** Removes the setting, and the marks in the published folders. */
+  readonly ending: readonly Step[];
+}
+
+/** Plans to remove the setting, so that every file keeps its readers. */
+export function planWayBack({ privacy, files, markers, mounts }: SiteRing): WayBack {
+  const isOpen = ({ name }: { readonly name: string }) => isPublished(privacy, name);
+  const names = [
+    ...files.map(({ name }) => name.normalize()),
+    ...markers.filter(({ deleted }) => !deleted).map(folderOfMarker),
+    ...mounts,
+  ];
+  const folders = [...new Set(names.map(topOf))].filter((name) => name !== "" && !isOpen({ name }));
+  const single = files.filter(({ name }) => topOf(name) === "");
+  const exceptions = files.filter((file) =>
+    topOf(file.name) !== "" && !isOpen(file) && factOf(file, "acl") === "public-read"
+  );
+  const markedFiles = files.filter((file) => isOpen(file) && factOf(file, "acl") === "private");
+  const markedFolders = markers.filter(isClosing).map(folderOfMarker).filter((name) => isOpen({ name }));
+  return {
+    closed: [...folders, ...single.map(({ name }) => name)].sort(),
+    closing: [
+      ...folders.map((folder) => stepOfLine(markerLine(folder, "private"))),
+      ...[...single.filter((file) => factOf(file, "acl") !== "private"), ...exceptions].map((file) =>
+        factsChangeOf(file, { acl: "private", aclFrom: undefined })
+      ),
+    ],
+    ending: [
+      ...markedFiles.map((file) => factsChangeOf(file, { acl: "public-read", aclFrom: undefined })),
+      ...markedFolders.map((folder) => stepOfLine(markerLine(folder, "public-read"))),
+      stepOfLine({ name: siteNameOf(privacy.site) }),
+    ],
+  };
+}
+
+/** The files in other published folders that only the site's `_headers` protects. Its rules end with the setting. */
+export function findUnguarded({ privacy, files, headers }: RingSurvey, site: string): readonly string[] {
+  const rules = { headersIn: (folder: string) => headers.get(folder), closed: undefined };
+  const siteRules = { ...rules, headersIn: (folder: string) => folder === "" ? headers.get(site) : undefined };
+  return files.map(({ name }) => name).filter((name) =>
+    topOf(name) !== site && isPublished(privacy, name) &&
+    guardAmong(name, siteRules) !== undefined && guardAmong(name, rules) === undefined
+  );
 }

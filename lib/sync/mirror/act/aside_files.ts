@@ -46,7 +46,6 @@ export interface FreeSpace {
   readonly free: number;
 }
 
-/** One of the folders of a day. */
 interface DayFolder {
   readonly path: string;
   readonly day: string;

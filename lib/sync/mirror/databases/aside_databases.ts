@@ -19,7 +19,6 @@ import { isMissing } from "../../local_error.ts";
 import { type FileFacts, sizeAndDate } from "../note/state.ts";
 import { factsOf, internalFolder } from "../notice/local_tree.ts";
 
-/** The path of the folder in a mirror. */
 const databasesFolder = `${internalFolder}/databases`;
 
 /** A database or a log. `ending` is one of {@linkcode databaseEndings}. */

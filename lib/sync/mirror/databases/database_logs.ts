@@ -12,13 +12,14 @@
  *    a deletion.
  * 5. If `.ringignore` leaves out a database, its logs take no part either (`mirrored_names.ts`).
  * 6. The mirror changes no file of an open database (`plan.ts`): the program would write its later commits into files
- *    that have no name any more. SQLite's lock tells (`database_lock.ts`). Where that cannot be asked, a database is
+ *    that have no name any more. SQLite's lock tells (`askLock`). Where that cannot be asked, a database is
  *    open while it has a log that a program on this machine has made.
  * 7. A database with such a log may be open although its lock is free. The mirror changes only a copy of its files
  *    (`aside_databases.ts`).
  * 8. An upload replaces only the database. The mirror deletes the logs that a mirror, a restore or an undo had
  *    written with the former one.
  */
+
 import { bringsBack, commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { originOf } from "../../../protocol/records/origin.ts";
 import {
@@ -30,13 +31,14 @@ import {
   pageBytesMin,
 } from "../../../protocol/records/sqlite_files.ts";
 import { emptySha256, type FileRecord } from "../../../ring/file_record.ts";
+import { openSqlite } from "../../../runtime/system/sqlite.ts";
+import { removeIfExists } from "../../folder/write_file.ts";
 import { isMissing } from "../../local_error.ts";
 import { shellWord } from "../../words.ts";
 import type { Contents, MirrorParts } from "../note/bookkeeping.ts";
 import { type FileFacts, sizeAndDate, type SyncedFile } from "../note/state.ts";
 import { findNewest } from "../observe/ring_versions.ts";
 import type { Entry, FolderStep, Get, Plan, Put, RingStep, Step } from "../plan.ts";
-import { askLock } from "./database_lock.ts";
 
 /** The first bytes of a rollback journal. Source: SQLite, "Database File Format", section 3. */
 const journalStarts = { duringCommit: "d9d505f920a163d7", otherwise: "0000000000000000" };
@@ -248,4 +250,28 @@ export function rewritesOfDatabases(
     const series = { after: stamp, first: log?.series.first ?? "" };
     return { type: "put", name, sha256, replaces: stamp, series, isExecutable, from: name };
   });
+}
+
+/**
+ * Asks SQLite whether a program has a database open. A program holds a lock all the time with WAL or exclusive locking,
+ * and otherwise during a transaction.
+ *
+ * The question goes to a hard link at `link`, a free path in another folder of the disk. There SQLite finds no log to
+ * apply, and so changes no byte. The database gets a new change time. A program that opens it in these milliseconds is
+ * told that it is busy.
+ */
+function askLock(path: string, link: string): "locked" | "free" | "unknown" {
+  try {
+    Deno.linkSync(path, link);
+    // SQLite would open a protected file only for reading, and then take no lock.
+    Deno.openSync(link, { write: true }).close();
+    using database = openSqlite(link);
+    database.exec("PRAGMA locking_mode = EXCLUSIVE; BEGIN EXCLUSIVE; ROLLBACK");
+    return "free";
+  } catch (error) {
+    // The disk may have no hard links, and the database may be another user's, or damaged without its log.
+    return error instanceof Error && error.message.includes("database is locked") ? "locked" : "unknown";
+  } finally {
+    for (const ending of ["", "-wal", "-shm", "-journal"]) removeIfExists(link + ending);
+  }
 }

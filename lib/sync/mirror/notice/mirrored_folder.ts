@@ -43,7 +43,6 @@ const toldReasons: Readonly<Record<"scan" | "event", readonly Reason[]>> = {
   event: ["confidential", "versionControl", "packages"],
 };
 
-/** The parts that a folder uses. */
 type FolderParts = Pick<MirrorParts, "tree" | "selection" | "state" | "notes" | "alarm" | "clock" | "watchFs">;
 
 /** The events about one name: when the last one came, and whether a program has written the file. */
@@ -52,7 +51,6 @@ interface Touch {
   readonly isWritten: boolean;
 }
 
-/** One search for changes. */
 interface Search {
   readonly told: readonly Reason[];
   /** The files that were found, and the folders with a slash at their ends. */
@@ -67,7 +65,6 @@ interface Search {
 /** Some work that can be interrupted after each name. */
 type Steps = Generator<void, void, void>;
 
-/** A scan that is under way. */
 interface Scan {
   readonly search: Search;
   readonly steps: Steps;

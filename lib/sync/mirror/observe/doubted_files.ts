@@ -14,7 +14,6 @@ import type { Doubt, Entry } from "../plan.ts";
 import { beforeStart } from "../wait/waiting.ts";
 import { askEach, findNewest, findPurge, hasDroppedRecords, listVersions } from "./ring_versions.ts";
 
-/** The sources of the doubts. */
 interface Sources {
   readonly contents: Contents;
   readonly books: Pick<Bookkeeping, "of">;
