@@ -1,8 +1,6 @@
 /** Formats dates and names exactly, for the output of commands. `lib/status/units.ts` has the rounded forms. */
 import { system } from "../runtime/system/system.ts";
 
-export { namesText } from "../protocol/records/name.ts";
-
 /** Quotes a name or a path for a command that the user may copy. `./` keeps a dash from beginning a flag. */
 export function shellWord(word: string): string {
   return system.shellWord(word.replace(/^-/, "./-"));

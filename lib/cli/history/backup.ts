@@ -1,6 +1,6 @@
 /** `ring backup`: makes a local folder equal to the ring (`lib/sync/backup/backup.ts`). */
 import { dirname } from "node:path";
-import { isInternalFile } from "../../protocol/records/name.ts";
+import { isInternalFile, namesText } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { countText, numberText, sizeText } from "../../runtime/counts.ts";
 import { incompleteBackupText } from "../../status/missing_files.ts";
@@ -10,7 +10,7 @@ import { heldText, isKeptBackup, type Rotation } from "../../sync/backup/kept_ba
 import type { NextFiles } from "../../sync/backup/next_files.ts";
 import { assertConsent } from "../../sync/consent.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { namesText, shellWord } from "../../sync/words.ts";
+import { shellWord } from "../../sync/words.ts";
 import { type Command, readCaution } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";

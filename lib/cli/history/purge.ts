@@ -1,6 +1,6 @@
 /** `ring purge`: deletes a file, or the files of a folder, with all versions (`lib/sync/purge.ts`). */
 import type { ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
-import { isFolderName, isInternalFile, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { isFolderName, isInternalFile, isWithin, namesText, quoteText } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -19,7 +19,7 @@ import {
 } from "../../sync/purge.ts";
 import { judge, reportVerdict } from "../../sync/send/judge.ts";
 import type { Deletion } from "../../sync/send/step.ts";
-import { dateText, namesText, shellWord } from "../../sync/words.ts";
+import { dateText, shellWord } from "../../sync/words.ts";
 import { type Command, readCaution } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";

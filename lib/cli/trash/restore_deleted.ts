@@ -2,14 +2,14 @@
 import { RingError } from "../../client/ring_error.ts";
 import { planUndelete } from "../../files/trash/trash.ts";
 import { optional } from "../../protocol/field.ts";
-import { quoteText } from "../../protocol/records/name.ts";
+import { namesText, quoteText } from "../../protocol/records/name.ts";
 import { isLog } from "../../protocol/records/sqlite_files.ts";
 import type { DeletedFile } from "../../protocol/requests.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import { countText } from "../../runtime/counts.ts";
 import { mayAsk } from "../../runtime/question.ts";
 import { formatTime } from "../../sync/past_time.ts";
-import { namesText, shellWord } from "../../sync/words.ts";
+import { shellWord } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { resolveTime } from "../history/command_time.ts";
 import { carryOut, confirmPublic, possibleSteps, printSteps, type TrashSource } from "../history/restore.ts";

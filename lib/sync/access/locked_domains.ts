@@ -7,9 +7,8 @@ import type { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { rulePathOf } from "../../files/site/path_table.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
-import { foldersAbove, headersName, isHeadersFile } from "../../protocol/records/name.ts";
+import { foldersAbove, headersName, isHeadersFile, namesText } from "../../protocol/records/name.ts";
 import { askSites } from "../places.ts";
-import { namesText } from "../words.ts";
 import { PasswordRules, type Pending } from "./password_rules.ts";
 
 /** A command that may lock domains. */

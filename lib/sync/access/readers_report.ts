@@ -12,6 +12,7 @@ import {
   isFolderName,
   isHeadersFile,
   isWithin,
+  namesText,
   quoteText,
 } from "../../protocol/records/name.ts";
 import { isBuildChunk } from "../../protocol/records/hashed_name.ts";
@@ -20,7 +21,6 @@ import { countText, numberText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { commonName, outermostOf } from "../places.ts";
 import { type Report, reportPrivate } from "../report.ts";
-import { namesText } from "../words.ts";
 import { describeLockedDomains } from "./locked_domains.ts";
 import type { Pending } from "./password_rules.ts";
 

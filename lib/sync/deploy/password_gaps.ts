@@ -12,6 +12,7 @@ import {
   headersName,
   isHeadersFile,
   isWithin,
+  namesText,
   quotePath,
 } from "../../protocol/records/name.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
@@ -23,7 +24,6 @@ import { readHeaders, readPasswords } from "../folder/site_rule_files.ts";
 import { LocalError } from "../local_error.ts";
 import { commonName } from "../places.ts";
 import { findPublic } from "../public_places.ts";
-import { namesText } from "../words.ts";
 
 /** How many files of the ring are searched for one path of a rule. */
 const searchedMax = 1000;

@@ -15,7 +15,7 @@ import type { ReaderMap } from "../../client/reader_map.ts";
 import { isClaiming, markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf, factsBytesMax } from "../../protocol/records/facts.ts";
-import { foldersAbove, foldersOf, isLongerThan } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, isLongerThan, namesText } from "../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
 import { repositoryOf, repositoryParts } from "../../protocol/records/program_files.ts";
 import type { Privacy } from "../../protocol/requests.ts";
@@ -25,7 +25,6 @@ import type { Selection } from "../folder/selection.ts";
 import { deployFacts } from "../plan.ts";
 import type { Report } from "../report.ts";
 import { type Copy, factsChangeOf } from "../send/step.ts";
-import { namesText } from "../words.ts";
 
 /** The folder of the ring that a deploy changes. */
 export interface DeployedFolder {

@@ -8,9 +8,8 @@ import type { RingClient } from "../../client/client.ts";
 import type { Audience } from "../../protocol/audiences.ts";
 import { confidentialIn } from "../../protocol/records/confidential.ts";
 import { type ExclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
-import { isWithin } from "../../protocol/records/name.ts";
+import { isWithin, namesText } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
-import { namesText } from "../words.ts";
 import { textBytesMax } from "./read_file.ts";
 
 /** The file in which a user lists what to leave out, by the rules of `.gitignore`. */

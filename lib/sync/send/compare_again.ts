@@ -7,7 +7,7 @@ import type { Deploy, StatusAnswer } from "../../protocol/requests.ts";
 import { deployPlacesMax } from "../../protocol/wire/file_messages.ts";
 import { commonName } from "../places.ts";
 import type { Report } from "../report.ts";
-import { namesText } from "../words.ts";
+import { namesText } from "../../protocol/records/name.ts";
 
 /** How often a command compares files at most, while others change them or deploy their folder at the same time. */
 const comparisonsMax = 10;

@@ -1,10 +1,10 @@
 /** Tells the owner what a plan of `ring site` does, and what needs a change afterwards. */
-import { foldersOf, isWithin, quotePath, quoteText, topOf } from "../../../protocol/records/name.ts";
+import { foldersOf, isWithin, namesText, quotePath, quoteText, topOf } from "../../../protocol/records/name.ts";
 import { deployDepthOf } from "../../../protocol/records/origin.ts";
 import type { StatusAnswer } from "../../../protocol/requests.ts";
 import { localAddressOf } from "../../../ring/address.ts";
 import { countText } from "../../../runtime/counts.ts";
-import { namesText, shellWord } from "../../words.ts";
+import { shellWord } from "../../words.ts";
 import { findProgramData, type RingSurvey, type SitePlan, type SurveyedFile } from "./site_plan.ts";
 
 /** Lists what moves and what stays, with one line for each file and folder at the top. */

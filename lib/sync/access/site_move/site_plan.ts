@@ -30,6 +30,7 @@ import {
   isHeadersFile,
   isWithin,
   nameError,
+  namesText,
   quotePath,
   quoteText,
   topOf,
@@ -42,7 +43,7 @@ import { numberText } from "../../../runtime/counts.ts";
 import { outermostOf } from "../../places.ts";
 import { privateFoldersOf } from "../../public_places.ts";
 import { factsChangeOf, type Step, stepOfLine } from "../../send/step.ts";
-import { namesText, shellWord } from "../../words.ts";
+import { shellWord } from "../../words.ts";
 
 /** A file, and the visitors who read it today. */
 export interface SurveyedFile {

@@ -8,13 +8,12 @@
  */
 import { dirname } from "node:path";
 import process from "node:process";
-import { foldersOf } from "../../../protocol/records/name.ts";
+import { foldersOf, namesText } from "../../../protocol/records/name.ts";
 import type { Clock } from "../../../runtime/clock.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { readableNames } from "../../../runtime/system/files.ts";
 import { exists } from "../../folder/write_file.ts";
 import { ifThere, succeeds } from "../../local_error.ts";
-import { namesText } from "../../words.ts";
 import { AsideDatabases } from "../databases/aside_databases.ts";
 import { internalFolder } from "../notice/local_tree.ts";
 

@@ -8,9 +8,8 @@
  * A file stays under the old name if it is a database that is in use or that both sides have changed, or if the new
  * name has more readers. The mirror tells the user.
  */
-import { foldersOf } from "../../../protocol/records/name.ts";
+import { foldersOf, namesText } from "../../../protocol/records/name.ts";
 import { filesOfDatabase, isLog } from "../../../protocol/records/sqlite_files.ts";
-import { namesText } from "../../words.ts";
 import { findOpenSign, isConflict, isSqlite } from "../databases/database_logs.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { withAncestry } from "../observe/ancestry.ts";

@@ -12,13 +12,12 @@
  *
  * The state keeps the evidence until the doubted files were dealt with, so a restart finds the same doubts.
  */
-import { quotePath } from "../../../protocol/records/name.ts";
+import { namesText, quotePath } from "../../../protocol/records/name.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
 import { ifFound } from "../../../storage/system/data_directory.ts";
 import { ignoreFileName } from "../../folder/excluded_files.ts";
 import { LocalError } from "../../local_error.ts";
-import { namesText } from "../../words.ts";
 import { doubtFolders } from "../folders/empty_folders.ts";
 import { MirroredFolder } from "../notice/mirrored_folder.ts";
 import { differByDatabases, versionAtStart } from "../notice/mirrored_names.ts";

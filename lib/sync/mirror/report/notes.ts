@@ -1,7 +1,7 @@
 /** The notes of a mirror. It runs for weeks and tries again and again, so it must not repeat itself. */
 import { basename } from "node:path";
 import { NoSpaceError } from "../../../client/ring_error.ts";
-import { quoteText } from "../../../protocol/records/name.ts";
+import { namesText, quoteText } from "../../../protocol/records/name.ts";
 import type { MirrorEvent } from "../../../protocol/requests.ts";
 import { BoundedMap } from "../../../runtime/bounded_map.ts";
 import type { Clock } from "../../../runtime/clock.ts";
@@ -10,7 +10,6 @@ import { ignoreFileName } from "../../folder/excluded_files.ts";
 import type { Reason } from "../../folder/selection.ts";
 import { localFailure } from "../../local_error.ts";
 import type { Report } from "../../report.ts";
-import { namesText } from "../../words.ts";
 
 /** The same note is printed again after this time, in milliseconds. */
 const againMs = 3_600_000;

@@ -2,12 +2,11 @@
  * Finds the files that stay behind although the user has not chosen that, and why. While there is one, the folder is
  * not equal with the ring. Files that the rules leave in the folder, such as `.git/`, are not among them.
  */
-import { nameError, parentOf } from "../../../protocol/records/name.ts";
+import { nameError, namesText, parentOf } from "../../../protocol/records/name.ts";
 import { databaseOf } from "../../../protocol/records/sqlite_files.ts";
 import { countText, sizeText } from "../../../runtime/counts.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { exclusionSentence, ignoreFileName } from "../../folder/excluded_files.ts";
-import { namesText } from "../../words.ts";
 import type { MissingUploads } from "../act/missing_uploads.ts";
 import { isSqlite } from "../databases/database_logs.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";

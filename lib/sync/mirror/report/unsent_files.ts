@@ -16,13 +16,13 @@ import { ignoreFileName } from "../../folder/excluded_files.ts";
 import { hashFile } from "../../folder/read_file.ts";
 import type { Selection } from "../../folder/selection.ts";
 import { LocalError, localFailure } from "../../local_error.ts";
-import { namesText } from "../../words.ts";
 import { FolderIdentities } from "../folders/folder_identity.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import { isSameFile } from "../note/state.ts";
 import { internalFolder } from "../notice/local_tree.ts";
 import type { RingStep } from "../plan.ts";
 import { isMirror } from "../start/nested_mirrors.ts";
+import { namesText } from "../../../protocol/records/name.ts";
 
 /** The start of the comment. A pattern follows, as in any other line. */
 const onlyHere = "# only here: ";
