@@ -73,12 +73,13 @@ testAsOwner("the name of a purged file leaves the log", async (owner) => {
   await withLackingFiles(owner);
   await owner.run("purge Films/2026/a.mp4 --yes");
   const path = owner.path("second/due.private");
-  // One frame is left.
   await eventually(() => {
     const bytes = Deno.readFileSync(path);
-    return new DataView(bytes.buffer).getUint32(4, true) + 8 === bytes.length;
-  });
-  assertEquals(new PrivateDueLog(owner.path("second")).load()?.entries.map(({ name }) => name), ["Notes/plan.txt"]);
+    // An earlier frame would still have the name. The log also has one frame before the purge has reached it.
+    const hasOneFrame = new DataView(bytes.buffer).getUint32(4, true) + 8 === bytes.length;
+    const entries = hasOneFrame ? new PrivateDueLog(owner.path("second")).load()?.entries : undefined;
+    return entries?.map(({ name }) => name).join() === "Notes/plan.txt";
+  }, { what: "a log without the name" });
 }, options);
 
 testWithoutSite("without a site folder, visitors of a lone server get the stored public files", async (owner) => {
