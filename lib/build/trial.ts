@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { system } from "../runtime/system/system.ts";
 import { getDirectly, withoutSettings } from "./local_ring.ts";
-import { BuildError } from "./run_deno.ts";
+import { BuildError, makeTempFolder } from "./run_deno.ts";
 
 /** After this time the build fails, in milliseconds. It does not make another form: the machine may only be slow. */
 const trialMsMax = 300_000;
@@ -29,9 +29,9 @@ interface Trial {
 export async function tryRing(command: readonly string[], interruption?: AbortSignal): Promise<string | undefined> {
   const timeout = AbortSignal.timeout(trialMsMax);
   const signal = AbortSignal.any([timeout, ...(interruption === undefined ? [] : [interruption])]);
-  const directory = await Deno.makeTempDir({ prefix: "ring-trial-" });
+  await using folder = await makeTempFolder({ prefix: "ring-trial-" });
   try {
-    await tryServer({ command, directory, signal });
+    await tryServer({ command, directory: folder.path, signal });
     return undefined;
   } catch (error) {
     interruption?.throwIfAborted();
@@ -43,8 +43,6 @@ export async function tryRing(command: readonly string[], interruption?: AbortSi
     }
     if (error instanceof TrialError) return error.message;
     throw error;
-  } finally {
-    await Deno.remove(directory, { recursive: true });
   }
 }
 

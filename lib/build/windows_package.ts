@@ -46,10 +46,10 @@ export async function writeWindowsArchive(
   output: string,
   { files, runtime }: { readonly files: ProgramFiles; readonly runtime: Uint8Array },
 ): Promise<void> {
-  const entries = [...await withWindowsCommand(files), ["deno.exe", runtime] as const] // With a fixed date, the same sources give the same archive. Windows shows none before 1980.
-    .map(([name, body]) => ({
-      header: { name: `ring/${name}`, size: body.length, mode: 0o755, mtime: new Date(1e12) },
-      body,
-    }));
+  // With a fixed date, the same sources give the same archive. Windows shows none before 1980.
+  const entries = [...await withWindowsCommand(files), ["deno.exe", runtime] as const].map(([name, body]) => ({
+    header: { name: `ring/${name}`, size: body.length, mode: 0o755, mtime: new Date(1e12) },
+    body,
+  }));
   await Deno.writeFile(output, gzipSync(await packTar(entries)));
 }

@@ -1,6 +1,6 @@
 /** A row in the list of uploads. */
 import { countText } from "../../runtime/counts.ts";
-import { onPress } from "../controls/presses.ts";
+import { pressButton } from "../controls/presses.ts";
 import { element, setText } from "../shared/element.ts";
 import { words } from "../files/file_row.ts";
 import { lastPart } from "../files/names.ts";
@@ -56,12 +56,7 @@ export class UploadRow {
 
   /** Keeps the row in the list, with a button that takes the file back. */
   offerTakeBack(act: () => Promise<void>): void {
-    const button = element(
-      "button",
-      { type: "button", class: "link", "aria-label": `Remove ${this.name}` },
-      "Remove",
-    );
-    onPress(button, act);
+    const button = pressButton({ class: "link", "aria-label": `Remove ${this.name}` }, act, "Remove");
     this.root.className = "own";
     this.root.replaceChildren(words(lastPart(this.name)), button);
   }
@@ -82,8 +77,7 @@ export class UploadRow {
 
 /** Names all that an upload has left out, with a button that calls `add`. */
 export function leftOutRow({ title, places }: LeftOut, add: () => Promise<void>): HTMLElement {
-  const button = element("button", { type: "button" }, "Add anyway");
-  onPress(button, add);
+  const button = pressButton({}, add, "Add anyway");
   const names = element("small", { class: "soft", tabindex: "0" }, places.join("\n"));
   return element("div", { class: "left-out" }, element("span", {}, `${title}:`), button, names);
 }

@@ -202,15 +202,7 @@ export class Traffic {
 }
 
 /** The upper bounds of a histogram's buckets, in seconds. One more bucket has no bound. */
-export const bucketSeconds: readonly number[] = [...[0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05], ...[
-  0.1,
-  0.25,
-  0.5,
-  1,
-  2.5,
-  5,
-  10,
-]];
+export const bucketSeconds = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10] as const;
 
 /** A histogram of durations, as Prometheus expects it. */
 export class Histogram {
