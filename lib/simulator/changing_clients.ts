@@ -10,7 +10,7 @@ import { changeName, packType, stagingFolder } from "../ring/file_record.ts";
 import { encodePack, type PackedFile } from "../ring/pack.ts";
 import type { FileRequest } from "../ring/step.ts";
 import { askAny, type Asker } from "./conditional_clients.ts";
-import { sha256 } from "./disk.ts";
+import { fileOf } from "./disk.ts";
 import type { Server } from "./server.ts";
 import type { World } from "./world.ts";
 
@@ -80,7 +80,7 @@ class ChangingClient {
   }
 
   #pick(): Server | undefined {
-    return this.#options.random.pick(this.#world.servers.filter(({ isUp }) => isUp));
+    return this.#options.random.pick(this.#world.upServers);
   }
 
   /** Gets all files from one server, one after the other; begins again if one cannot be read. */
@@ -149,10 +149,4 @@ class ChangingClient {
   #ask(server: Server | undefined, ask: FileRequest, then: (answer: FileAnswer | undefined) => void): void {
     askAny(this.#world, this.#options, { server, ask, then: (heard) => then(heard?.answer) });
   }
-}
-
-/** A body with its hash and size. */
-export function fileOf(content: string | Uint8Array): PackedFile {
-  const body = typeof content === "string" ? new TextEncoder().encode(content) : content;
-  return { sha256: sha256(body), size: body.length, body };
 }

@@ -8,7 +8,7 @@ import { emptySha256, hasLargeBody, inlineBytesMax, purgedFolder } from "../ring
 import { writeMovingMsMax } from "../ring/replication/writes.ts";
 import type { FileRequest } from "../ring/step.ts";
 import { sha256 } from "./disk.ts";
-import { assertCheck } from "./failure.ts";
+import { fail } from "./failure.ts";
 import type { Process } from "./process.ts";
 import type { Random } from "./random.ts";
 import type { Server } from "./server.ts";
@@ -110,11 +110,6 @@ export class Client {
     });
   }
 
-  /** Gets a file from a server, and checks that there is an answer. */
-  read(server: Server, item: string): void {
-    this.ask(server, { type: "GET", item });
-  }
-
   #drawWish(): Wish {
     const { random, items, name, load } = this.#options;
     const item = random.pick(items) ?? "";
@@ -168,11 +163,7 @@ export class Client {
     world.schedule(timeoutMs, () => {
       if (operation.answer !== undefined) return;
       const wasFree = process.state === "running" && !process.isSlow && process.disturbedAt < operation.invokedAt;
-      assertCheck(
-        !wasFree,
-        "answers",
-        () => `${server.name} did not answer ${ask.type} "${ask.item}" in ${timeoutMs} ms`,
-      );
+      if (wasFree) fail("answers", `${server.name} did not answer ${ask.type} "${ask.item}" in ${timeoutMs} ms`);
       this.#end(operation, "timeout");
     });
   }
@@ -198,7 +189,7 @@ export function readAll(world: World, name: string): Client {
   const { items, now, random } = world;
   const reader = new Client(world, { name, random: random.fork(`reader ${name}`), items, until: now });
   for (const server of world.servers) {
-    for (const item of items) if (server.running !== undefined) reader.read(server, item);
+    for (const item of items) if (server.running !== undefined) reader.ask(server, { type: "GET", item });
   }
   return reader;
 }

@@ -8,7 +8,7 @@
  * - It answers at once, and without an error, except just after a step.
  */
 import type { FileAnswer } from "../protocol/requests.ts";
-import { assertCheck } from "./failure.ts";
+import { fail } from "./failure.ts";
 import type { Firewall } from "./network/network.ts";
 import type { Random } from "./random.ts";
 import { goodQuality, type Scenario } from "./scenario.ts";
@@ -137,19 +137,21 @@ export class ClosedPort {
   ): void {
     const { checks: { history }, now, statistics } = this.#world;
     const isAnswered = status === 200 || status === 404;
-    assertCheck(
-      !isAnswered || (status === 200 ? stamp >= owed : history.lastDeletionOf(item) >= owed),
-      "unreached",
-      () => `${name} answered GET "${item}" with ${status} ${stamp}, although it could have fetched ${owed}`,
-    );
+    if (isAnswered && (status === 200 ? stamp < owed : history.lastDeletionOf(item) < owed)) {
+      fail(
+        "unreached",
+        `${name} answered GET "${item}" with ${status} ${stamp}, although it could have fetched ${owed}`,
+      );
+    }
     const due = process?.findDue(item);
     const isLost = due !== undefined && !this.#sources.some(({ disk }) => disk.hasBody(due.sha256));
     if (askedAt < this.#graceUntil || isLost) return;
-    assertCheck(
-      isAnswered && now - askedAt <= answerMsMax,
-      "unreached",
-      () => `${name} answered GET "${item}" with ${status} after ${now - askedAt} ms, as its port is closed`,
-    );
+    if (!isAnswered || now - askedAt > answerMsMax) {
+      fail(
+        "unreached",
+        `${name} answered GET "${item}" with ${status} after ${now - askedAt} ms, as its port is closed`,
+      );
+    }
     if (process?.isCutOff) statistics.countSituation("a server with a closed port answers a visitor");
   }
 }

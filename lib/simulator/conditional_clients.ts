@@ -13,7 +13,7 @@
 import type { FileAnswer, Replaceable } from "../protocol/requests.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { FileRequest } from "../ring/step.ts";
-import { sha256 } from "./disk.ts";
+import { fileOf } from "./disk.ts";
 import type { Random } from "./random.ts";
 import type { Scenario } from "./scenario.ts";
 import type { Server } from "./server.ts";
@@ -46,7 +46,7 @@ export function askAny(
     readonly server?: Server | undefined;
   },
 ): void {
-  const server = "server" in at ? at.server : random.pick(world.servers.filter(({ isUp }) => isUp));
+  const server = "server" in at ? at.server : random.pick(world.upServers);
   const process = server?.process;
   let isOver = false;
   const end = (heard?: Heard) => {
@@ -127,9 +127,7 @@ export function startContest(
   }
 }
 
-interface ContenderOptions {
-  readonly name: string;
-  readonly random: Random;
+interface ContenderOptions extends Asker {
   readonly items: readonly string[];
   readonly until: number;
   /** Whether the client also adds older versions. */
@@ -164,8 +162,7 @@ class Contender {
   #change(item: string, replaces: Replaceable): FileRequest {
     const { random, name, hasLosers } = this.#options;
     if (replaces !== "" && random.chance(deleteChance)) return { type: "DELETE", item, replaces };
-    const body = new TextEncoder().encode(`${name} ${++this.#bodies}`);
-    const file = { sha256: sha256(body), size: body.length, contentType: "text/plain", body };
+    const file = { ...fileOf(`${name} ${++this.#bodies}`), contentType: "text/plain" };
     if (hasLosers && replaces !== "" && random.chance(loserChance)) {
       return { type: "PUT", item, ...file, contentType: loserType, before: replaces };
     }
@@ -291,9 +288,7 @@ class Locker {
     { text, ...more }: { replaces: Replaceable; text: string; modified?: number },
     then: (heard: Heard) => void,
   ): void {
-    const body = new TextEncoder().encode(text);
-    const file = { sha256: sha256(body), size: body.length, contentType: "text/plain", body };
-    this.#ask({ type: "PUT", item, ...file, ...more }, (heard) => {
+    this.#ask({ type: "PUT", item, ...fileOf(text), contentType: "text/plain", ...more }, (heard) => {
       if (heard !== undefined && heard.answer.status < 300) return then(heard);
       this.#giveUp();
     });

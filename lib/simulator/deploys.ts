@@ -8,7 +8,7 @@ import type { ListedFile } from "../protocol/requests.ts";
 import { changeName, stagingFolder } from "../ring/file_record.ts";
 import type { FileRequest } from "../ring/step.ts";
 import { isStaged } from "../storage/versions/version_rules.ts";
-import { fileOf } from "./changing_clients.ts";
+import { fileOf } from "./disk.ts";
 import type { Random } from "./random.ts";
 import type { Scenario } from "./scenario.ts";
 import type { Server } from "./server.ts";
@@ -96,7 +96,7 @@ export function forDeploys(drawn: Scenario, random: Random): Scenario {
 /** Gives a world a site and its events, before its servers start. */
 export function planDeploys(
   world: World,
-  { hasPrivateFiles = false, servers }: { readonly hasPrivateFiles?: boolean; readonly servers: number },
+  { hasPrivateFiles, servers }: { readonly hasPrivateFiles: boolean; readonly servers: number },
 ): void {
   const random = world.random.fork("deploys");
   const { from, until, pauseMin, pauseMax } = eventsMs;

@@ -15,6 +15,7 @@ import { createHash } from "node:crypto";
 import type { EffectOf, ResultOf } from "../ring/effects.ts";
 import { changeName, emptySha256, type FileRecord } from "../ring/file_record.ts";
 import type { MemberId } from "../ring/membership/member.ts";
+import type { PackedFile } from "../ring/pack.ts";
 import { type DueEntry, mergeDue } from "../ring/repair/due_set.ts";
 import type { SavedPrivateDue } from "../ring/repair/private_due.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
@@ -31,6 +32,12 @@ const pageMax = 2;
 /** SHA-256 of bytes, or of a text as UTF-8, in lower-case hexadecimal digits. */
 export function sha256(text: string | Uint8Array): string {
   return createHash("sha256").update(text).digest("hex");
+}
+
+/** A body with its hash and size. */
+export function fileOf(content: string | Uint8Array): PackedFile {
+  const body = typeof content === "string" ? new TextEncoder().encode(content) : content;
+  return { sha256: sha256(body), size: body.length, body };
 }
 
 /** The disk of one server. */

@@ -4,7 +4,7 @@
  */
 
 import { BinaryHeap } from "@std/data-structures/binary-heap";
-import { assertCheck } from "./failure.ts";
+import { fail } from "./failure.ts";
 
 interface Event {
   readonly at: number;
@@ -27,7 +27,7 @@ export class EventQueue {
 
   /** Adds an event at the time `at`, in milliseconds. */
   push(at: number, run: () => void): void {
-    assertCheck(this.#heap.length < eventsMax, "bounded", () => `${eventsMax} events are waiting`);
+    if (this.#heap.length >= eventsMax) fail("bounded", `${eventsMax} events are waiting`);
     this.#heap.push({ at, sequence: this.#sequence++, run });
   }
 

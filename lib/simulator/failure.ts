@@ -9,7 +9,7 @@ export class SimulationFailure extends Error {
   }
 }
 
-/** Throws a {@linkcode SimulationFailure} unless `condition` holds. */
-export function assertCheck(condition: boolean, check: string, message: () => string): asserts condition {
-  if (!condition) throw new SimulationFailure(check, message());
+/** Ends a simulation, because a check has failed. */
+export function fail(check: string, message: string): never {
+  throw new SimulationFailure(check, message);
 }

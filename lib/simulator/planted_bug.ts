@@ -88,26 +88,26 @@ export const plantedBugs: readonly PlantedBug[] = [
   { name: "a message changes after it was sent", check: "throws", createCore: changeLater },
 ];
 
-/** A core whose effects are changed by `rewrite`. */
-function rewritten(options: NodeOptions, rewrite: Rewrite): Core {
-  const node = new Node(options);
+/** A real core, except for its steps. */
+function withSteps(node: Node, step: Core["step"]): Core {
   return {
-    step: (input, now) => node.step(input, now).flatMap(rewrite),
+    step,
     get members() {
       return node.members;
     },
   };
 }
 
+/** A core whose effects are changed by `rewrite`. */
+function rewritten(options: NodeOptions, rewrite: Rewrite): Core {
+  const node = new Node(options);
+  return withSteps(node, (input, now) => node.step(input, now).flatMap(rewrite));
+}
+
 /** A core that misses some inputs. */
 function deaf(options: NodeOptions, isLost: (input: Input) => boolean): Core {
   const node = new Node(options);
-  return {
-    step: (input, now) => isLost(input) ? [] : node.step(input, now),
-    get members() {
-      return node.members;
-    },
-  };
+  return withSteps(node, (input, now) => isLost(input) ? [] : node.step(input, now));
 }
 
 function isMessage(...types: readonly string[]): (input: Input) => boolean {
@@ -121,12 +121,10 @@ function pretendWritten(
 ): Core {
   const node = new Node(options);
   const pretended = new Set<number>();
-  return {
-    step: (input, now) => input.type === "written" && pretended.delete(input.token) ? [] : run(input, now),
-    get members() {
-      return node.members;
-    },
-  };
+  return withSteps(
+    node,
+    (input, now) => input.type === "written" && pretended.delete(input.token) ? [] : run(input, now),
+  );
 
   function run(input: Input, now: Now): readonly Effect[] {
     return node.step(input, now).flatMap((effect) => {
@@ -192,15 +190,10 @@ function dropChecks(): Rewrite {
 function changeLater(options: NodeOptions): Core {
   const node = new Node(options);
   let saved: unknown;
-  return {
-    step(input, now) {
-      if (Array.isArray(saved)) saved.push(undefined);
-      const effects = node.step(input, now);
-      for (const effect of effects) if (effect.type === "save") saved = effect.members;
-      return effects;
-    },
-    get members() {
-      return node.members;
-    },
-  };
+  return withSteps(node, (input, now) => {
+    if (Array.isArray(saved)) saved.push(undefined);
+    const effects = node.step(input, now);
+    for (const effect of effects) if (effect.type === "save") saved = effect.members;
+    return effects;
+  });
 }

@@ -34,7 +34,7 @@ import { checkList, listedRecords, missingBodies, readRefused } from "./change_l
 import type { Knowledge } from "./checks/history.ts";
 import { Bounds, sealed } from "./checks/step_checks.ts";
 import { sha256 } from "./disk.ts";
-import { assertCheck, SimulationFailure } from "./failure.ts";
+import { fail, SimulationFailure } from "./failure.ts";
 import type { Endpoint } from "./network/network.ts";
 import type { Router } from "./network/routers.ts";
 import { canPassOn, fetchBody } from "./network/transfer.ts";
@@ -107,7 +107,7 @@ export class Process implements Endpoint {
   readonly #options: ProcessOptions;
   readonly #core: Core;
   readonly #overlay: DueOverlay | undefined;
-  readonly #host: Host = this.#createHost();
+  readonly #host: Host;
   readonly #writer: DiskWriter;
   readonly #inbox: Input[] = [];
   readonly #requests: Requests;
@@ -158,6 +158,7 @@ export class Process implements Endpoint {
       ...(previous !== undefined && { previous }),
     };
     this.#bounds = new Bounds(world, server.name);
+    this.#host = this.#createHost();
     this.#requests = new Requests(world, { server, process: this });
     this.#writer = new DiskWriter({
       world,
@@ -177,6 +178,11 @@ export class Process implements Endpoint {
   /** Every member that the core knows, in the order of the circle from this server on. */
   get members(): readonly Member[] {
     return this.#guard(() => this.#core.members);
+  }
+
+  /** The members that are live in its list. */
+  get liveIds(): ReadonlySet<MemberId> {
+    return new Set(this.members.filter(isLive).map(({ id }) => id));
   }
 
   /** Whether it runs, and its own list says that it is alive. */
@@ -275,7 +281,7 @@ export class Process implements Endpoint {
     const knew = {
       stamp: server.disk.look(ask.item)?.stamp,
       dueStamp: this.findDue(ask.item)?.stamp,
-      live: new Set(this.members.filter(isLive).map(({ id }) => id)),
+      live: this.liveIds,
       clockError: server.wall.error(world.now),
     };
     const request = this.#requests.add({ ask, askedAt: world.now, knew, onAnswer });
@@ -386,11 +392,7 @@ export class Process implements Endpoint {
 
   #enqueue(input: Input): void {
     if (this.state === "ended") return;
-    assertCheck(
-      this.#inbox.length < inboxMax,
-      "bounded",
-      () => `${this.#options.server.name} has ${inboxMax} inputs waiting`,
-    );
+    if (this.#inbox.length >= inboxMax) fail("bounded", `${this.#options.server.name} has ${inboxMax} inputs waiting`);
     const index = input.type === "request" && this.#slowness !== undefined
       ? this.#slowness.random.integer(this.#inbox.length + 1)
       : this.#inbox.length;
@@ -455,15 +457,15 @@ export class Process implements Endpoint {
   }
 
   #createHost(): Host {
+    const { world, server } = this.#options;
     return {
       handle: (input) => this.#enqueue(input),
       save: (ring) => this.#save(ring),
       log: (due) => {
         this.#log(() => `log ${due.entries.map(({ name }) => `"${name}"`).join(" ")}`);
-        this.#options.server.disk.log(due);
+        server.disk.log(due);
       },
       write: (write, then) => {
-        const { world, server } = this.#options;
         world.checks.onWrite(server, write);
         this.#writer.write(write, (result) => {
           const names = write.record.name === changeName ? this.#core.privateDue?.names ?? [] : [];
@@ -472,37 +474,33 @@ export class Process implements Endpoint {
         });
       },
       look: (item) => {
-        const { world, server } = this.#options;
         world.checks.coverage.handleLook(server, item);
         return server.disk.look(item);
       },
       check: (what, then) => {
-        const [{ disk }, { refused }] = [this.#options.server, what];
-        if (refused !== undefined) return then(readRefused(disk, refused));
+        const { disk } = server;
+        if (what.refused !== undefined) return then(readRefused(disk, what.refused));
         this.#writer.afterWrites(() => then(checkList(disk, { ...what, due: this.#core.known })));
       },
-      digests: () => this.#options.server.disk.digests,
-      pageDigests: (range) => this.#options.server.disk.pageDigests(range, this.#overlay?.listed),
-      countFiles: () => ({ fileCount: this.#options.server.disk.fileCount }),
-      compare: (range) => this.#options.server.disk.compare(range, this.#overlay?.listed),
+      digests: () => server.disk.digests,
+      pageDigests: (range) => server.disk.pageDigests(range, this.#overlay?.listed),
+      countFiles: () => ({ fileCount: server.disk.fileCount }),
+      compare: (range) => server.disk.compare(range, this.#overlay?.listed),
       collect: (range) => this.#collect(range),
       fetch: (wanted, then, onMoving) => {
         const end = (result: ResultOf<"fetched">) => this.#fetches.delete(wanted.token) && then(result);
         this.#fetches.set(wanted.token, () => end({ ok: false }));
-        const { world } = this.#options;
         const delayMs = world.fetchDelayMs?.() ?? 0;
         if (delayMs <= 0) return this.#fetch(wanted, end, onMoving);
         world.schedule(delayMs, () => this.state !== "ended" && this.#fetch(wanted, end, onMoving));
       },
       cancel: (fetch) => this.#fetches.get(fetch)?.(),
       send: (address, message) => {
-        const { world, server } = this.#options;
         this.#log(() => `> ${address} ${world.trace.message(message)}`);
         world.checks.onSend(server, message);
         world.network.send(this, address, message);
       },
       reply: (link, message) => {
-        const { world, server } = this.#options;
         this.#log(() => `> link ${link} ${world.trace.message(message)}`);
         world.checks.onSend(server, message);
         world.network.reply(this, link, message);
@@ -510,11 +508,10 @@ export class Process implements Endpoint {
       answer: (answer) => this.#answer(answer),
       endRecovery: (_, lost) => this.#endRecovery(lost),
       setTimer: (at) => this.#setTimer(at),
-      showCircle: (members) => this.#log(() => `circle [${this.#options.world.trace.list(members)}]`),
+      showCircle: (members) => this.#log(() => `circle [${world.trace.list(members)}]`),
       countRefusal: () => {},
       note: ({ text }) => this.#log(`note: ${text}`),
       stop: ({ reason, text }) => {
-        const { world, server } = this.#options;
         this.#log(`stops, ${reason}: ${text}`);
         world.checks.onStop(server, reason);
         this.endedAs = reason;
@@ -823,11 +820,9 @@ class Requests {
   /** Answers a request; the body may come from another server. */
   end(request: RequestId, answer: FileAnswer, { isPassedOn = false } = {}): void {
     const pending = this.#pending.get(request);
-    assertCheck(
-      pending !== undefined,
-      "answers",
-      () => `${this.#server.name} answered request ${request}, which is unknown or answered already`,
-    );
+    if (pending === undefined) {
+      fail("answers", `${this.#server.name} answered request ${request}, which is unknown or answered already`);
+    }
     this.#pending.delete(request);
     const { onAnswer, ...asked } = pending;
     const process = this.#process;

@@ -83,15 +83,15 @@ export function drawScenario(random: Random): Scenario {
     servers: random.between(1, serversMax),
     forming: random.pick<Forming>(["sequence", "at once", "scattered"]) ?? "sequence",
     clients: random.between(1, clientsMax),
-    items: drawItems(random),
+    items: drawItems(random, itemsMax),
     quality: drawQuality(random),
     skewMsMax: random.chance(0.5) ? 0 : random.between(1, 5_000),
     syncMsMax: random.chance(0.75) ? syncMsMax : random.between(syncMsMax, slowSyncMsMax),
     minCopies: random.chance(0.7) ? 1 : random.between(1, minCopiesMax),
-    faults: drawFaults(random, until),
+    faults: drawFaults(drawCount(random), { random, from: faultsFrom, until, draw: () => random.weighted(faults) }),
     until,
-    collections: random.chance(collectingChance) ? drawCollections(random, until) : [],
-    purges: random.chance(purgingChance) ? drawPurges(random, until) : [],
+    collections: drawCollections(random, until),
+    purges: drawPurges(random, until),
   };
 }
 
@@ -111,19 +111,18 @@ export function drawHomeScenario(random: Random): Scenario {
 }
 
 function drawCollections(random: Random, until: number): number[] {
+  if (!random.chance(collectingChance)) return [];
   const count = Math.ceil(until / random.between(collectMsMin, collectMsMax));
   return Array.from({ length: count }, () => random.integer(until));
 }
 
 function drawPurges(random: Random, until: number): number[] {
+  if (!random.chance(purgingChance)) return [];
   return Array.from({ length: random.between(1, purgesMax) }, () => random.integer(until));
 }
 
-function drawItems(random: Random): string[] {
-  const items: string[] = [];
-  const count = random.between(1, itemsMax);
-  for (let item = 0; item < count; item++) items.push(`file-${item}.html`);
-  return items;
+function drawItems(random: Random, most: number): string[] {
+  return Array.from({ length: random.between(1, most) }, (_, item) => `file-${item}.html`);
 }
 
 function drawQuality(random: Random): NetworkQuality {
@@ -149,10 +148,12 @@ function drawCount(random: Random): number {
   return chance < 50 ? 1 : random.between(2, faultsMax);
 }
 
-function drawFaults(random: Random, until: number): PlannedFault[] {
-  const count = drawCount(random);
-  const times = Array.from({ length: count }, () => random.between(faultsFrom, until - 1_000));
-  return times.sort((a, b) => a - b).map((at, number) => ({ number, at, fault: random.weighted(faults) }));
+function drawFaults(
+  count: number,
+  { random, from, until, draw }: { random: Random; from: number; until: number; draw: () => Fault },
+): PlannedFault[] {
+  const times = Array.from({ length: count }, () => random.between(from, until - 1_000));
+  return times.sort((a, b) => a - b).map((at, number) => ({ number, at, fault: draw() }));
 }
 
 /** A network that loses nothing. */
@@ -196,7 +197,7 @@ export function drawLinkScenario(random: Random): Scenario {
     servers: random.between(distant.serversMin, distant.serversMax),
     forming: random.pick<Forming>(["sequence", "at once"]) ?? "sequence",
     clients: random.between(1, distant.clientsMax),
-    items: Array.from({ length: random.between(1, distant.itemsMax) }, (_, item) => `file-${item}.html`),
+    items: drawItems(random, distant.itemsMax),
     quality: {
       ...goodQuality,
       delayMsMax: random.between(1, distant.clientDelayMsMax),
@@ -248,20 +249,19 @@ export function drawSlowScenario(random: Random): Scenario {
     servers: random.between(slowness.serversMin, slowness.serversMax),
     forming: "sequence",
     clients: random.between(1, slowness.clientsMax),
-    items: drawItems(random),
+    items: drawItems(random, itemsMax),
     quality: { ...goodQuality, delayMsMax: random.between(1, 20) },
     skewMsMax: random.chance(0.5) ? 0 : random.between(1, 5_000),
     syncMsMax,
     minCopies: 1,
     faults: planned.sort((a, b) => a.at - b.at).map((each, number) => ({ number, ...each })),
     until,
-    collections: random.chance(collectingChance) ? drawCollections(random, until) : [],
-    purges: random.chance(purgingChance) ? drawPurges(random, until) : [],
+    collections: drawCollections(random, until),
+    purges: drawPurges(random, until),
   };
 }
 
 function drawBreaks(random: Random, until: number): PlannedFault[] {
   const count = random.between(1, distant.breaksMax);
-  const times = Array.from({ length: count }, () => random.between(distant.breaksFrom, until - 1_000));
-  return times.sort((a, b) => a - b).map((at, number) => ({ number, at, fault: linkBreak }));
+  return drawFaults(count, { random, from: distant.breaksFrom, until, draw: () => linkBreak });
 }

@@ -8,7 +8,7 @@ import { Client, purge, readAll } from "./client.ts";
 import { ClosedPort, forClosedPort } from "./closed_port.ts";
 import { drawContest, startContest, startLocks } from "./conditional_clients.ts";
 import { forDeploys, planDeploys } from "./deploys.ts";
-import { SimulationFailure } from "./failure.ts";
+import { fail, SimulationFailure } from "./failure.ts";
 import { findsAt } from "./faults/fault.ts";
 import { planOldDisk } from "./faults/machine_faults.ts";
 import { assertSettled } from "./checks/final_checks.ts";
@@ -23,6 +23,7 @@ import {
   type PlannedFault,
   type Scenario,
 } from "./scenario.ts";
+import type { SeedKind } from "./seed_kinds.ts";
 import { planSite } from "./site.ts";
 import type { Statistics } from "./statistics.ts";
 import { Trace } from "./trace.ts";
@@ -52,47 +53,27 @@ const scrubMs = 10_000;
 
 /** The other events in a ring with a site. */
 const siteVariants: readonly [SiteVariant, ...SiteVariant[]] = [
-  { weight: 10 },
-  { weight: 4, hasChanges: true },
-  { weight: 3, hasHomes: true },
-  { weight: 2, isSlow: true },
-  { weight: 1, hasLinks: true },
+  { weight: 10, kind: "plain" },
+  { weight: 4, kind: "changes" },
+  { weight: 3, kind: "hidden" },
+  { weight: 2, kind: "slow" },
+  { weight: 1, kind: "links" },
 ];
 
 /** How often a firewall closes a port, among the rings with a site and without a variant. */
 const closedPortChance = 0.4;
 
-type SiteVariant = SimulationOptions & { readonly weight: number };
+type SiteVariant = { readonly weight: number; readonly kind: SeedKind };
 
 export interface SimulationOptions {
+  /** `plain` if absent. */
+  readonly kind?: SeedKind;
   /** Creates the core of each server: the real `Node` unless given. */
   readonly createCore?: (options: NodeOptions) => Core;
   /** The numbers of the faults to inject; all faults of the seed if absent. */
   readonly faults?: readonly number[];
   /** Whether a server returns with an old disk near the end. */
   readonly hasOldDisk?: boolean;
-  /** Whether servers are far apart, with slow links between them. */
-  readonly hasLinks?: boolean;
-  /** Whether most servers are hidden behind routers, which forget connections and get new addresses. */
-  readonly hasHomes?: boolean;
-  /** Whether processes get little CPU time for minutes; in half of the seeds clients also take locks. */
-  readonly isSlow?: boolean;
-  /** Whether clients change the same files with conditional writes. */
-  readonly hasContest?: boolean;
-  /** Whether these clients also add versions before others. */
-  readonly hasLosers?: boolean;
-  /** Whether clients take a lock, and move a file while they hold it. */
-  readonly hasLocks?: boolean;
-  /** Whether clients change several files at one moment. */
-  readonly hasChanges?: boolean;
-  /** Whether these clients upload the files in packs. */
-  readonly hasPacks?: boolean;
-  /** Whether servers pull some files first. Then the seed also chooses one of {@linkcode siteVariants}. */
-  readonly hasSite?: boolean;
-  /** Whether deploys of a site and faults are drawn from one list, and nothing heals in between. */
-  readonly hasDeploys?: boolean;
-  /** Whether private files are written in between. Half of these rings have no site. */
-  readonly hasPrivateFiles?: boolean;
   /** Whether to keep a trace; true if absent. Without it the result has no hash and no lines. */
   readonly isTraced?: boolean;
   /** Called with every line of the trace. */
@@ -105,7 +86,6 @@ export interface SimulationOptions {
 export interface Stage {
   readonly world: World;
   readonly scenario: Scenario;
-  readonly trace: Trace;
 }
 
 export interface SimulationResult {
@@ -124,9 +104,9 @@ export interface SimulationResult {
 
 /** Runs one seed. A failed check is in the result; any other error is thrown. */
 export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
-  const { world, scenario, trace } = prepare(seed, options);
-  const failure = play({ world, scenario });
-  const { statistics, events } = world;
+  const stage = prepare(seed, options);
+  const failure = play(stage);
+  const { world, world: { statistics, events, trace }, scenario } = stage;
   if (failure !== undefined) trace.line(world.now, "!", `${failure.check}: ${failure.message}`);
   const { hash, last: lines } = trace;
   const result = { seed, hash, lines, statistics, events, faults: scenario.faults };
@@ -134,42 +114,42 @@ export function simulate(seed: number, options: SimulationOptions = {}): Simulat
 }
 
 /** Makes the world of a seed; {@linkcode begin} starts it. */
-export function prepare(seed: number, given: SimulationOptions = {}): Stage {
+export function prepare(seed: number, options: SimulationOptions = {}): Stage {
   const random = new Random(String(seed));
-  const options = { ...given, ...(given.hasSite && random.fork("site").weighted(siteVariants)) };
   const { createCore = (options) => new Node(options), faults, isTraced = true, onLine, onTravel } = options;
-  const { hasOldDisk = false, hasLinks = false, hasHomes = false } = options;
-  const { isSlow = false, hasContest = false, hasLosers = false } = options;
-  const { hasPacks = false, hasChanges = hasPacks } = options;
-  const hasLocks = options.hasLocks === true || (isSlow && random.fork("locks").chance(0.5));
-  const drawn = hasLinks
-    ? drawLinkScenario(random.fork("link scenario"))
-    : isSlow
-    ? drawSlowScenario(random.fork("slow scenario"))
-    : hasHomes
-    ? drawHomeScenario(random.fork("home scenario"))
-    : drawScenario(random.fork("scenario"));
+  const hasSite = options.kind === "site";
+  const { kind = "plain" } = hasSite ? random.fork("site").weighted(siteVariants) : options;
+  const hasContest = kind === "contest" || kind === "losers";
+  const hasChanges = kind === "changes" || kind === "packs";
+  const hasDeploys = kind === "deploys" || kind === "private";
+  const hasLocks = kind === "locks" || (kind === "slow" && random.fork("locks").chance(0.5));
+  const drawn = drawScenarioOf(kind, random);
   const contest = hasContest || hasLocks || hasChanges ? drawContest(random.fork("contest"), drawn) : undefined;
   const contested = hasContest || hasLocks ? contest?.items ?? [] : [];
   const firewall = random.fork("firewall");
-  const hasClosedPort = options.hasSite === true && !(hasLinks || isSlow || hasHomes || hasChanges) &&
-    firewall.chance(closedPortChance);
-  const scenario = options.hasDeploys
+  const hasClosedPort = hasSite && kind === "plain" && firewall.chance(closedPortChance);
+  const scenario = hasDeploys
     ? forDeploys(drawn, random.fork("deploys"))
     : keepFaults(hasClosedPort ? forClosedPort(drawn, firewall) : { ...drawn, ...contest?.rule }, faults);
+  const { until, servers } = scenario;
   const trace = new Trace(onLine, { isKept: isTraced });
   const items = [...scenario.items, ...contested];
+  const hasHomes = kind === "hidden";
   const world = new World({ ...scenario, seed: String(seed), trace, items, createCore, hasHomes, onTravel });
-  if (hasOldDisk) {
-    planOldDisk({ world, random: world.random.fork("old disk"), until: scenario.until });
-  }
-  if (options.hasSite) planSite(world, scenario);
+  if (options.hasOldDisk) planOldDisk({ world, random: world.random.fork("old disk"), until });
+  if (hasSite) planSite(world, scenario);
   if (hasClosedPort) new ClosedPort(world, scenario).plan();
-  if (options.hasDeploys) planDeploys(world, { ...options, servers: scenario.servers });
-  if (hasChanges) startChanges(world, { until: scenario.until, hasPacks });
-  if (hasLocks) startLocks(world, { until: Math.min(scenario.until, lockingMs) });
-  else if (hasContest) startContest(world, { items: contested, until: scenario.until, hasLosers });
-  return { world, scenario, trace };
+  if (hasDeploys) planDeploys(world, { hasPrivateFiles: kind === "private", servers });
+  if (hasChanges) startChanges(world, { until, hasPacks: kind === "packs" });
+  if (hasLocks) startLocks(world, { until: Math.min(until, lockingMs) });
+  if (hasContest) startContest(world, { items: contested, until, hasLosers: kind === "losers" });
+  return { world, scenario };
+}
+
+function drawScenarioOf(kind: SeedKind, random: Random): Scenario {
+  if (kind === "links") return drawLinkScenario(random.fork("link scenario"));
+  if (kind === "slow") return drawSlowScenario(random.fork("slow scenario"));
+  return kind === "hidden" ? drawHomeScenario(random.fork("home scenario")) : drawScenario(random.fork("scenario"));
 }
 
 function keepFaults(scenario: Scenario, kept: readonly number[] | undefined): Scenario {
@@ -177,7 +157,7 @@ function keepFaults(scenario: Scenario, kept: readonly number[] | undefined): Sc
   return { ...scenario, faults: scenario.faults.filter(({ number }) => kept.includes(number)) };
 }
 
-function play(stage: Pick<Stage, "world" | "scenario">): SimulationFailure | undefined {
+function play(stage: Stage): SimulationFailure | undefined {
   try {
     const endsAt = begin(stage);
     stage.world.runUntil(endsAt);
@@ -193,7 +173,7 @@ function play(stage: Pick<Stage, "world" | "scenario">): SimulationFailure | und
  * Starts everything that is planned for a seed. Returns when the ring must have recovered, in virtual
  * milliseconds.
  */
-export function begin({ world, scenario }: Pick<Stage, "world" | "scenario">): number {
+export function begin({ world, scenario }: Stage): number {
   form(world, scenario);
   startClients(world, scenario);
   planFaults(world, scenario);
@@ -294,8 +274,7 @@ function isListed(server: Server, by: Server): boolean {
 }
 
 /** Whether a server knows that a file was replaced, and no running server has the new content. */
-function isOutOfReach({ servers }: World, { server, name }: { server: string; name: string }): boolean {
-  const live = servers.filter(({ running }) => running !== undefined);
+function isOutOfReach({ runningServers: live }: World, { server, name }: { server: string; name: string }): boolean {
   const due = live.find((one) => one.name === server)?.process?.findDue(name);
   return due !== undefined && !due.deleted && !live.some(({ disk }) => disk.hasBody(due.sha256));
 }
@@ -310,7 +289,6 @@ function assertReadable(world: World): void {
     if (isAnswered || world.isBodyLost) continue;
     const heard = typeof answer === "object" ? answer.status : answer ?? "nothing";
     if (heard === 503 && isOutOfReach(world, { server, name: ask.item })) continue;
-    const message = `At the end ${server} answered GET "${ask.item}" with ${heard}`;
-    throw new SimulationFailure("reads", message);
+    fail("reads", `At the end ${server} answered GET "${ask.item}" with ${heard}`);
   }
 }

@@ -32,10 +32,6 @@ export class Trace {
     return hexWord(this.#high) + hexWord(this.#low);
   }
 
-  get lines(): number {
-    return this.#lines;
-  }
-
   /** The last lines, at most {@linkcode traceLinesMax}. */
   get last(): readonly string[] {
     const start = this.#lines % traceLinesMax;

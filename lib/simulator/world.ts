@@ -5,7 +5,7 @@ import { Checks } from "./checks/checks.ts";
 import type { Client } from "./client.ts";
 import type { Disk } from "./disk.ts";
 import { EventQueue } from "./event_queue.ts";
-import { assertCheck } from "./failure.ts";
+import { fail } from "./failure.ts";
 import { Network, type NetworkQuality, type Travel } from "./network/network.ts";
 import type { Upload } from "./network/transfer.ts";
 import type { Core } from "./process.ts";
@@ -102,12 +102,11 @@ export class World {
       },
       ...(onTravel && { onTravel }),
       onSent: (bytes) => this.checks.links.handleSent(bytes),
-      onFlight: ({ address }, messages) =>
-        assertCheck(
-          messages <= inFlightMax,
-          "bounded",
-          () => `${inFlightMax} messages from ${address} are on their way at the same time`,
-        ),
+      onFlight: ({ address }, messages) => {
+        if (messages > inFlightMax) {
+          fail("bounded", `${inFlightMax} messages from ${address} are on their way at the same time`);
+        }
+      },
     });
   }
 
@@ -146,6 +145,15 @@ export class World {
     return !this.#hasBroken && this.network.wasReliable;
   }
 
+  /** The servers that have a process, perhaps a paused one. */
+  get upServers(): readonly Server[] {
+    return this.servers.filter(({ isUp }) => isUp);
+  }
+
+  get runningServers(): readonly Server[] {
+    return this.servers.filter(({ running }) => running !== undefined);
+  }
+
   /** The running servers that are `alive`. */
   get established(): readonly Server[] {
     return this.servers.filter(({ process }) => process?.isAlive);
@@ -174,7 +182,7 @@ export class World {
    * become `alive`.
    */
   get isBodyLost(): boolean {
-    const disks = this.servers.filter(({ running }) => running !== undefined).map(({ disk }) => disk);
+    const disks = this.runningServers.map(({ disk }) => disk);
     if (!disks.some(({ wasDamaged }) => wasDamaged)) return false;
     return disks.some(({ records }) =>
       records.some(({ deleted, sha256 }) => !deleted && !disks.some((disk) => disk.hasBody(sha256)))

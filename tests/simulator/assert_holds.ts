@@ -1,5 +1,5 @@
 /** Runs a seed of the simulator in a test. */
-import { optionsOf, type SeedKind } from "../../lib/simulator/seed_kinds.ts";
+import type { SeedKind } from "../../lib/simulator/seed_kinds.ts";
 import { simulate } from "../../lib/simulator/simulation.ts";
 
 /** A trace costs time, and only a seed that fails needs one. */
@@ -10,9 +10,9 @@ export const quickKinds: readonly SeedKind[] = ["plain", "hidden", "site"];
 
 /** Runs a seed; if it fails, the error says why, and which command runs it again. */
 export function assertHolds(seed: number, kind: SeedKind = "plain"): void {
-  const { failure } = simulate(seed, { ...optionsOf(kind), ...untraced });
+  const { failure } = simulate(seed, { kind, ...untraced });
   if (failure === undefined) return;
-  const { lines } = simulate(seed, optionsOf(kind));
+  const { lines } = simulate(seed, { kind });
   const head = `Seed ${seed} fails (${failure.check}): ${failure.message}`;
   const again = `deno task sim${kind === "plain" ? "" : ` --${kind}`} --seed ${seed} -v`;
   throw new Error(`${head}\nRun it again: ${again}\n${lines.join("\n")}`);

@@ -1,5 +1,5 @@
 /** Runs a batch of seeds, in this thread or in a worker, and summarizes the results. */
-import { optionsOf, type SeedKind } from "../../lib/simulator/seed_kinds.ts";
+import type { SeedKind } from "../../lib/simulator/seed_kinds.ts";
 import { shrinkFaults } from "./shrink.ts";
 import { simulate, type SimulationResult } from "../../lib/simulator/simulation.ts";
 import { type Counts, Statistics } from "../../lib/simulator/statistics.ts";
@@ -46,7 +46,7 @@ export function playBatch({ seeds, kind }: Batch): BatchResult {
   let [played, events] = [0, 0];
   for (const seed of seeds) {
     const repeats = played === 0;
-    const result = simulate(seed, { ...optionsOf(kind), isTraced: repeats });
+    const result = simulate(seed, { kind, isTraced: repeats });
     const failed = judge(result, { kind, repeats });
     statistics.add(result.statistics);
     events += result.events;
@@ -62,7 +62,7 @@ function judge(
 ): FailedSeed | undefined {
   const { seed, hash, failure } = result;
   if (failure !== undefined) return describeFailure(result, kind);
-  if (!repeats || simulate(seed, optionsOf(kind)).hash === hash) return undefined;
+  if (!repeats || simulate(seed, { kind }).hash === hash) return undefined;
   const message = "Two runs of the same seed gave different traces: the core or the simulator is not deterministic";
   return { seed, kind, check: "repeatable", message, faults: [], faultsDrawn: 0, lines: [] };
 }
@@ -74,9 +74,9 @@ export function describeFailure(result: SimulationResult, kind: SeedKind): Faile
   const numbers = drawn.map(({ number }) => number);
   const kept = shrinkFaults(
     numbers,
-    (faults) => simulate(seed, { ...optionsOf(kind), faults }).failure?.check === failure.check,
+    (faults) => simulate(seed, { kind, faults }).failure?.check === failure.check,
   );
-  const { failure: last = failure, faults, lines } = simulate(seed, { ...optionsOf(kind), faults: kept });
+  const { failure: last = failure, faults, lines } = simulate(seed, { kind, faults: kept });
   const { check, message } = last;
   return {
     seed,

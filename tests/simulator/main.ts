@@ -30,7 +30,7 @@ import {
   type FailedSeed,
   playBatch,
 } from "./batch.ts";
-import { optionsOf, type SeedKind, seedKinds } from "../../lib/simulator/seed_kinds.ts";
+import { type SeedKind, seedKinds } from "../../lib/simulator/seed_kinds.ts";
 import { newSeeds, recordedSeeds } from "./seeds.ts";
 import { writeLink } from "../../lib/teaching/lab/experiment.ts";
 import { simulate } from "../../lib/simulator/simulation.ts";
@@ -112,7 +112,7 @@ function playOne(
   { faults, kind, isVerbose }: { faults: readonly number[] | undefined; kind: SeedKind; isVerbose: boolean },
 ): number {
   const result = simulate(seed, {
-    ...optionsOf(kind),
+    kind,
     ...(faults !== undefined && { faults }),
     ...(isVerbose && { onLine: (line: string) => console.log(line) }),
   });

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { plantedBugs } from "../../lib/simulator/planted_bug.ts";
-import { optionsOf, type SeedKind, seedKinds } from "../../lib/simulator/seed_kinds.ts";
+import { type SeedKind, seedKinds } from "../../lib/simulator/seed_kinds.ts";
 import { simulate } from "../../lib/simulator/simulation.ts";
 import { assertHolds, untraced } from "./assert_holds.ts";
 import { newSeeds } from "./seeds.ts";
@@ -21,7 +21,7 @@ function assertAllHold(kind: SeedKind, last: number): void {
 }
 
 Deno.test("two runs of one seed give the same trace", () => {
-  const hashes = () => seedKinds.map((kind) => simulate(1, optionsOf(kind)).hash);
+  const hashes = () => seedKinds.map((kind) => simulate(1, { kind }).hash);
   assertEquals(hashes(), hashes());
   assertNotEquals(simulate(1).hash, simulate(2).hash);
 });
@@ -40,7 +40,7 @@ Deno.test(`conditional writes pass all checks, for the seeds 1 to ${contestSeeds
 
 Deno.test(`versions that are added before others pass all checks, for the seeds 1 to ${contestSeeds}`, () => {
   assertAllHold("losers", contestSeeds);
-  const { statistics } = simulate(1, optionsOf("losers"));
+  const { statistics } = simulate(1, { kind: "losers" });
   const count = new Map(statistics.reached).get("a version is added before another one");
   assertNotEquals(count, 0);
 });

@@ -14,7 +14,7 @@
 import { compareMember, isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
 import type { Compare, MemberMessage, Page } from "../../ring/message.ts";
 import type { Input } from "../../ring/step.ts";
-import { assertCheck } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { Process } from "../process.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
@@ -65,13 +65,13 @@ export class Pulls {
     // A server that is cut off calls itself dead. The other one may still count it as live, and so sends it all writes.
     const isKnown = (asker: Member, known: Member) =>
       isLive(asker) ? compareMember(known, asker) >= 0 : known.incarnation >= asker.incarnation;
-    assertCheck(
-      asker === undefined || known !== undefined && isKnown(asker, known),
-      "pulls",
-      () =>
+    if (asker !== undefined && (known === undefined || !isKnown(asker, known))) {
+      fail(
+        "pulls",
         `${name} sends a page to ${this.#nameOf(to)}, but does not know its record: ` +
-        `${asker?.status} at incarnation ${asker?.incarnation}`,
-    );
+          `${asker.status} at incarnation ${asker.incarnation}`,
+      );
+    }
   }
 
   /** Handles a COMPARE that a server sends. */
@@ -116,17 +116,13 @@ export class Pulls {
     { pages, asked, members, claim }: Pulled & { members: readonly Member[]; claim: string },
   ): void {
     const others = members.filter((member) => member.id !== disk.id && isLive(member));
-    assertCheck(
-      pages.some(({ partial }) => !partial) || others.every(({ id }) => pages.some(({ from }) => from === id)),
-      "pulls",
-      () => `${name} ${claim}, but has not received everything`,
-    );
+    if (!pages.some(({ partial }) => !partial) && !others.every(({ id }) => pages.some(({ from }) => from === id))) {
+      fail("pulls", `${name} ${claim}, but has not received everything`);
+    }
     const unasked = others.find(({ id }) => ![...asked.values()].includes(id));
-    assertCheck(
-      unasked === undefined,
-      "pulls",
-      () => `${name} ${claim}, but has sent no COMPARE to ${this.#nameOf(unasked?.id ?? "")}`,
-    );
+    if (unasked !== undefined) {
+      fail("pulls", `${name} ${claim}, but has sent no COMPARE to ${this.#nameOf(unasked.id)}`);
+    }
   }
 
   /** Checks a list that a server saves. */
@@ -134,11 +130,9 @@ export class Pulls {
     const isAlive = members.some(({ id, status }) => id === disk.id && status === "alive");
     if (process === undefined || !isAlive) return;
     const back = this.#owed.get(process)?.find((id) => members.some((member) => member.id === id && isLive(member)));
-    assertCheck(
-      back === undefined,
-      "pulls",
-      () => `${name} is alive, but has sent no COMPARE to ${this.#nameOf(back ?? "")}, ` + "which has returned",
-    );
+    if (back !== undefined) {
+      fail("pulls", `${name} is alive, but has sent no COMPARE to ${this.#nameOf(back)}, which has returned`);
+    }
   }
 
   #noteOwed(process: Process, { members, pages }: { members: readonly Member[]; pages: readonly LastPage[] }): void {
@@ -197,11 +191,9 @@ export class Returns {
     if (process === undefined) return;
     const account = this.#accountOf(process);
     const [untold] = account.untold;
-    assertCheck(
-      untold === undefined,
-      "returns",
-      () => `${name} does not send MISSED to ${this.#nameOf(untold)}, which has returned`,
-    );
+    if (untold !== undefined) {
+      fail("returns", `${name} does not send MISSED to ${this.#nameOf(untold)}, which has returned`);
+    }
     account.comparing = undefined;
     if (input.type !== "message") return;
     const { message } = input;
@@ -255,11 +247,12 @@ export class Returns {
       const awaitedUntil = isFirst && askedForFirst.has(member.id) ? undefined : unasked.get(member.id);
       return awaitedUntil !== undefined && (isLive(member) || now < awaitedUntil);
     });
-    assertCheck(
-      passed === undefined,
-      "returns",
-      () => `${name} is alive, but has sent no COMPARE to ${this.#nameOf(passed?.id)}, ` + "in whose list it was gone",
-    );
+    if (passed !== undefined) {
+      fail(
+        "returns",
+        `${name} is alive, but has sent no COMPARE to ${this.#nameOf(passed.id)}, ` + "in whose list it was gone",
+      );
+    }
   }
 
   /** Whether a message shows a process that it is gone in the sender's list, or was gone before its last start. */
@@ -304,7 +297,7 @@ export class Returns {
     return account;
   }
 
-  #nameOf(id: MemberId | undefined): string {
-    return this.#world.trace.nameOf(id ?? "");
+  #nameOf(id: MemberId): string {
+    return this.#world.trace.nameOf(id);
   }
 }

@@ -8,11 +8,10 @@
 import { decodeList, recordOfListed } from "../../protocol/change_list.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import { changeName, type FileRecord } from "../../ring/file_record.ts";
-import { isLive } from "../../ring/membership/member.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { isStaged } from "../../storage/versions/version_rules.ts";
 import { isListed } from "../changing_clients.ts";
-import { assertCheck } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { Process } from "../process.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
@@ -40,12 +39,7 @@ export class Changes {
   /** Handles a record that a server is about to store. */
   handleStore({ disk }: Server, { name, stamp, sha256 }: FileRecord): void {
     const list = name === changeName && !this.#lists.has(stamp) ? disk.body(sha256) : undefined;
-    if (list === undefined) return;
-    const files = [...decodeList(list)];
-    this.#lists.set(stamp, files);
-    for (const { name, sha256 } of files) {
-      if (sha256 === undefined) this.#world.checks.conditions.noteDeletion(name, stamp);
-    }
+    if (list !== undefined) this.#lists.set(stamp, [...decodeList(list)]);
   }
 
   /** The records that a write changes. */
@@ -79,14 +73,12 @@ export class Changes {
   }
 
   #assertStored({ name }: ListedFile, { stamp, process }: { stamp: Stamp; process: Process }): void {
-    const live = new Set(process.members.filter(isLive).map(({ id }) => id));
+    const live = process.liveIds;
     for (const { name: server, disk, process } of this.#world.servers) {
       if (process?.isAliveFor(name) !== true || !live.has(disk.id) || disk.wasDamaged) continue;
-      assertCheck(
-        (disk.look(name)?.stamp ?? "") >= stamp || process.hasDue({ name, stamp }),
-        "whole",
-        () => `${server} lacks "${name}" of the change ${stamp}, which was acknowledged`,
-      );
+      if ((disk.look(name)?.stamp ?? "") < stamp && !process.hasDue({ name, stamp })) {
+        fail("whole", `${server} lacks "${name}" of the change ${stamp}, which was acknowledged`);
+      }
     }
   }
 
@@ -100,11 +92,9 @@ export class Changes {
     if (newest === undefined) return;
     for (const [change, at] of shown) {
       if (at > askedAt || newest >= change) continue;
-      assertCheck(
-        !this.#lists.get(change)?.some(({ name }) => name === item),
-        "whole",
-        () => `${server} shows "${item}" as it was before the change ${change}, but other files of it as new`,
-      );
+      if (this.#lists.get(change)?.some(({ name }) => name === item)) {
+        fail("whole", `${server} shows "${item}" as it was before the change ${change}, but other files of it as new`);
+      }
     }
     const isStored = this.#stored.get(process)?.has(stamp);
     if (isStored && !shown.has(stamp)) shown.set(stamp, this.#world.now);

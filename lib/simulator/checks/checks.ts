@@ -11,12 +11,13 @@ import { firstPosition } from "../../ring/membership/position.ts";
 import type { Circle, Compare, Forward, MemberMessage } from "../../ring/message.ts";
 import type { FileRequest, Input, RecordWrite, SavedRing } from "../../ring/step.ts";
 import { HeardRecords } from "./heard_records.ts";
+import { Attempts } from "./attempts.ts";
 import { NamedLacks } from "./named_lacks.ts";
 import { Circulation, LinkChecks } from "./traffic.ts";
-import { assertCheck } from "../failure.ts";
+import { fail } from "../failure.ts";
 import { Changes, isOfChange } from "./changes.ts";
 import { Conditions, Locks } from "./conditions.ts";
-import { assertService, isGood } from "./deadline.ts";
+import { areOneRing, assertService, isGood } from "./deadline.ts";
 import type { Disk } from "../disk.ts";
 import { FirstFileChecks } from "./first_files.ts";
 import { History, type Knowledge } from "./history.ts";
@@ -68,6 +69,7 @@ export class Checks {
   readonly versions: Versions;
   readonly conditions: Conditions;
   readonly changes: Changes;
+  readonly attempts = new Attempts();
   readonly firstFiles: FirstFileChecks;
   readonly heard: HeardRecords;
   readonly named: NamedLacks;
@@ -113,9 +115,7 @@ export class Checks {
     this.coverage.handleInput(input);
     if (input.type === "message") this.#noteMessage(server, input.message);
     if (input.type === "message" && input.message.type === "INSERT") {
-      const joining = this.#world.servers.filter(({ process, running }) =>
-        running !== undefined && process !== undefined && !process.isAlive
-      );
+      const joining = this.#world.runningServers.filter(({ process }) => !process?.isAlive);
       if (joining.length > 1) statistics.countSituation("a server joins while others join");
       if (this.#world.servers.some(({ process }) => process?.hasWriteInFlight)) {
         statistics.countSituation("a server joins while a write is in flight");
@@ -132,31 +132,19 @@ export class Checks {
     return (list?.savedAt === this.#world.now ? list.before : list?.members) ?? [];
   }
 
-  #notePull(server: Server, message: MemberMessage): void {
+  #noteMessage(server: Server, message: MemberMessage): void {
+    this.#noteHeldDead(server, message);
     if (isFollowing(message)) return;
     if (message.type === "COMPARE") this.pulls.handleAsked(server, message);
     if (message.type === "PAGE") this.pulls.handleGiven(server, message);
-  }
-
-  #noteMessage(server: Server, message: MemberMessage): void {
-    this.#noteHeldDead(server, message);
-    this.#notePull(server, message);
-    if (message.type === "INSERTED" || message.type === "UPDATE") {
-      this.tombstones.handlePlace(server, message);
-    }
+    if (message.type === "INSERTED" || message.type === "UPDATE") this.tombstones.handlePlace(server, message);
   }
 
   /** Whether all running servers are alive, and have had the same list for a while. */
   get isUnited(): boolean {
-    const { now, quality, servers, network } = this.#world;
+    const { now, quality, upServers, network } = this.#world;
     if (!isGood(quality) || network.uncutMs < missedMs) return false;
-    if (now < this.#listChangedAt + unitedMs) return false;
-    const running = servers.filter(({ isUp }) => isUp);
-    const ids = new Set(running.map(({ disk }) => disk.id));
-    return running.every(({ process }) => {
-      const live = process?.members.filter(isLive) ?? [];
-      return process?.isAlive === true && live.length === ids.size && live.every(({ id }) => ids.has(id));
-    });
+    return now >= this.#listChangedAt + unitedMs && areOneRing(upServers);
   }
 
   /** Notes that the receiver of a message is dead in the sender's list: then it has missed writes. */
@@ -176,11 +164,9 @@ export class Checks {
     this.tombstones.handleSave(server, saved);
     const before = this.#incarnations.get(disk.id) ?? 0;
     const isNew = before > 0 && server.process !== this.#savers.get(disk);
-    assertCheck(
-      isNew ? incarnation > before : incarnation >= before,
-      "incarnations",
-      () => `${name} saved incarnation ${incarnation} after ${before}${isNew ? ", at its start" : ""}`,
-    );
+    if (isNew ? incarnation <= before : incarnation < before) {
+      fail("incarnations", `${name} saved incarnation ${incarnation} after ${before}${isNew ? ", at its start" : ""}`);
+    }
     if (server.process !== undefined) this.#savers.set(disk, server.process);
     this.#incarnations.set(disk.id, incarnation);
     this.#assertMembers(server, members);
@@ -221,11 +207,9 @@ export class Checks {
         if (message.member.status === "joining") this.#assertLive(server, message);
         return this.pulls.handleAsking(server, message);
       case "PAGE":
-        assertCheck(
-          server.process?.isAlive === true || message.partial === true,
-          "reads",
-          () => `${server.name} is not alive, but does not mark its page as partial`,
-        );
+        if (server.process?.isAlive !== true && message.partial !== true) {
+          fail("reads", `${server.name} is not alive, but does not mark its page as partial`);
+        }
         return this.pulls.handleGiving(server, message);
       case "REPORT":
         if (message.outcomeOf !== undefined) return;
@@ -246,10 +230,8 @@ export class Checks {
 
   onWrite(server: Server, { record }: RecordWrite): void {
     this.changes.handleStore(server, record);
-    if (this.#world.sitePlaces.length > 0) this.heard.handleStore(record);
-    if (this.#world.privateNames.length > 0) this.named.handleStore(record);
+    this.attempts.add(record, this.changes.recordsIn(record));
     if (!isOfChange(record.name)) this.history.handleStore(server.disk, record);
-    this.conditions.handleStore(record);
     this.tombstones.handleStore(server, record);
     this.versions.handleStore(record);
   }
@@ -277,21 +259,15 @@ export class Checks {
     }
     if (outcome.outcome !== "stored" || outcome.previous === undefined) return;
     const { previous } = outcome;
-    assertCheck(
-      previous.stamp <= record.stamp,
-      "regress",
-      () => `${server.name} replaced "${record.name}" by an older record`,
-    );
+    if (previous.stamp > record.stamp) fail("regress", `${server.name} replaced "${record.name}" by an older record`);
   }
 
   onAnswer(server: Server, answering: Answering): void {
     const { statistics } = this.#world;
     const { ask, answer } = answering;
-    assertCheck(
-      answer.type === ask.type && answer.item === ask.item,
-      "answers",
-      () => `${server.name} answered ${ask.type} "${ask.item}" with ${answer.type} "${answer.item}"`,
-    );
+    if (answer.type !== ask.type || answer.item !== ask.item) {
+      fail("answers", `${server.name} answered ${ask.type} "${ask.item}" with ${answer.type} "${answer.item}"`);
+    }
     const { type, status } = answer;
     if (type === "GET" && status === 200) statistics.countSituation("a GET is answered 200");
     if (type === "GET" && status === 404) statistics.countSituation("a GET is answered 404");
@@ -327,11 +303,7 @@ export class Checks {
 
   onStop(server: Server, reason: StopReason): void {
     const { statistics } = this.#world;
-    assertCheck(
-      reason !== "cloned",
-      "members",
-      () => `${server.name} stops, as if another server had the same identity`,
-    );
+    if (reason === "cloned") fail("members", `${server.name} stops, as if another server had the same identity`);
     if (reason === "left") {
       this.#assertToldOthers(server);
       statistics.countSituation("a server leaves in time");
@@ -340,17 +312,14 @@ export class Checks {
 
   /** Checks that a server stops only after another server knows that it leaves, if another one can be reached. */
   #assertToldOthers({ process, disk, name }: Server): void {
-    const live = new Set(process?.members.filter(isLive).map(({ id }) => id));
-    const listeners = this.#world.servers.filter((other) => other.running?.isAlive && live.has(other.disk.id));
+    const listeners = this.#world.established.filter((other) => process?.liveIds.has(other.disk.id));
     const isKnown = this.#world.servers.some(({ running }) =>
       running?.id !== disk.id && running?.isLeaving === false &&
       running.members.some(({ id, status }) => id === disk.id && status === "left")
     );
-    assertCheck(
-      isKnown || listeners.length === 0 || !this.#world.isBrisk || !isGood(this.#world.quality),
-      "leaving",
-      () => `${name} stopped, but no other server knows that it has left`,
-    );
+    if (!isKnown && listeners.length > 0 && this.#world.isBrisk && isGood(this.#world.quality)) {
+      fail("leaving", `${name} stopped, but no other server knows that it has left`);
+    }
   }
 
   /**
@@ -361,11 +330,9 @@ export class Checks {
     const isAlone = !members.some((member) => member.id !== disk.id && isLive(member));
     if (isAlone) this.#heldDead.delete(disk);
     const own = members.find(({ id }) => id === disk.id);
-    assertCheck(
-      own?.status !== "alive" || !this.#heldDead.has(disk),
-      "members",
-      () => `${name} was declared dead, and is alive before it has caught up`,
-    );
+    if (own?.status === "alive" && this.#heldDead.has(disk)) {
+      fail("members", `${name} was declared dead, and is alive before it has caught up`);
+    }
   }
 
   /** Checks that a server which has just marked itself as `alive` has every acknowledged write. */
@@ -385,11 +352,8 @@ export class Checks {
     const positions = new Set(members.map(({ position }) => position));
     // A rented machine that replaces the only one starts a ring of its own, and the homes join that.
     const founders = members.filter(({ position }) => position === firstPosition).length;
-    assertCheck(
-      positions.size === members.length || (this.#world.hasHomes && founders > 1),
-      "places",
-      () => `${name} has ${members.length} members at ${positions.size} positions`,
-    );
+    if (positions.size === members.length || (this.#world.hasHomes && founders > 1)) return;
+    fail("places", `${name} has ${members.length} members at ${positions.size} positions`);
   }
 
   /**
@@ -407,11 +371,10 @@ export class Checks {
       // A server that asks to be inserted again does not know its own position yet.
       if (member.id === server.disk.id) continue;
       const later = now.get(member.id);
-      assertCheck(
-        later === member || (later !== undefined && compareMember(later, member) >= 0),
-        "members",
-        () => `${server.name} has lost its record of ${this.#world.trace.nameOf(member.id)}, ` + "or has an older one",
-      );
+      if (later !== member && (later === undefined || compareMember(later, member) < 0)) {
+        const other = this.#world.trace.nameOf(member.id);
+        fail("members", `${server.name} has lost its record of ${other}, or has an older one`);
+      }
     }
     if (this.#lists.get(server.disk)?.members !== members) this.#listChangedAt = this.#world.now;
     const savedAt = this.#world.now;
@@ -425,24 +388,22 @@ export class Checks {
   /** Checks that a server knows no higher incarnation of a member than that member has saved. */
   #assertIncarnation(server: Server, id: MemberId, incarnation: number): void {
     const own = this.#incarnations.get(id) ?? 0;
-    assertCheck(
-      incarnation <= own,
-      "incarnations",
-      () =>
-        `${server.name} has ${this.#world.trace.nameOf(id)} at incarnation ${incarnation}, ` +
-        `but that has saved only ${own}`,
-    );
+    if (incarnation > own) {
+      const other = this.#world.trace.nameOf(id);
+      fail("incarnations", `${server.name} has ${other} at incarnation ${incarnation}, but that has saved only ${own}`);
+    }
   }
 
   /** Checks that a server sends no FORWARD and no COMPARE to members that were already gone in its list. */
   #assertLive({ disk, name }: Server, { type, to }: Forward | Compare): void {
     const list = this.#lists.get(disk);
     const member = list?.members.find(({ id }) => id === to);
-    assertCheck(
-      member === undefined || isLive(member) || list?.savedAt === this.#world.now,
-      type === "FORWARD" ? "circles" : "pulls",
-      () => `${name} sends a ${type} to ${this.#world.trace.nameOf(to)}, which is ${member?.status}`,
-    );
+    if (member !== undefined && !isLive(member) && list?.savedAt !== this.#world.now) {
+      fail(
+        type === "FORWARD" ? "circles" : "pulls",
+        `${name} sends a ${type} to ${this.#world.trace.nameOf(to)}, which is ${member.status}`,
+      );
+    }
   }
 
   /** Checks that the stamps of a server which it sends to others are below the ceiling that it has saved. */
@@ -450,20 +411,15 @@ export class Checks {
     if (circle.creator !== disk.id || errand.type !== "WRITE") return;
     const { highestStamp } = disk.load();
     const above = errand.records.find(({ stamp }) => stamp > highestStamp);
-    assertCheck(
-      above === undefined,
-      "stamps",
-      () => `${name} sends the stamp ${above?.stamp}, but has saved only the ceiling ${highestStamp}`,
-    );
+    if (above !== undefined) {
+      fail("stamps", `${name} sends the stamp ${above.stamp}, but has saved only the ceiling ${highestStamp}`);
+    }
   }
 
   #assertQuiet(server: Server, message: MemberMessage): void {
     if (this.#world.now < this.quietFrom) return;
-    assertCheck(
-      message.type === "CHECK" || message.type === "CHECKED" || message.type === "REFUSE" || this.#world.isBodyLost,
-      "quiet",
-      () => `${server.name} sent ${this.#world.trace.message(message)} when only CHECKs are expected`,
-    );
+    if (["CHECK", "CHECKED", "REFUSE"].includes(message.type) || this.#world.isBodyLost) return;
+    fail("quiet", `${server.name} sent ${this.#world.trace.message(message)} when only CHECKs are expected`);
   }
 }
 

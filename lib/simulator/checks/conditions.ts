@@ -9,11 +9,9 @@
  * follows from conditional writes, and is checked only while they are guaranteed.
  */
 import type { Replaceable } from "../../protocol/requests.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import { isLive } from "../../ring/membership/member.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { isLockItem, isLoser } from "../conditional_clients.ts";
-import { assertCheck } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { Process } from "../process.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
@@ -33,24 +31,12 @@ export interface Written {
 export class Conditions {
   readonly #world: World;
   readonly #written = new Map<string, Written[]>();
-  /** The deletions of each name, acknowledged or not. */
-  readonly #deletions = new Map<string, Set<Stamp>>();
 
   /** Whether there was a moment at which no server was `alive`: the first servers to return may lack writes. */
   #isCutOff = false;
 
   constructor(world: World) {
     this.#world = world;
-  }
-
-  /** Handles a record that a server is about to store. */
-  handleStore({ name, stamp, deleted }: FileRecord): void {
-    if (deleted) this.noteDeletion(name, stamp);
-  }
-
-  /** Notes that a file is deleted, alone or with others. */
-  noteDeletion(name: string, stamp: Stamp): void {
-    this.#deletions.set(name, (this.#deletions.get(name) ?? new Set()).add(stamp));
   }
 
   /** Handles the end of a process. */
@@ -84,13 +70,13 @@ export class Conditions {
     this.#written.set(item, [...others, written]);
     for (const other of others) {
       for (const [one, between] of [[written, other], [other, written]] as const) {
-        assertCheck(
-          !this.#isIgnored(item, one, between),
-          "conditions",
-          () =>
+        if (this.#isIgnored(item, one, between)) {
+          fail(
+            "conditions",
             `${server.name} acknowledged "${item}" ${written.stamp} after ${other.stamp}, ` +
-            `but ${one.stamp} may replace only "${one.replaces}"`,
-        );
+              `but ${one.stamp} may replace only "${one.replaces}"`,
+          );
+        }
       }
     }
   }
@@ -103,8 +89,7 @@ export class Conditions {
     if (between.stamp <= replaces) return false;
     if (replaces !== "" && !mayBeGone) return true;
     // The stamp of a deletion may be greater than that of the change: the server that made it had a faster clock.
-    const deletions = [...this.#deletions.get(item) ?? []];
-    return !between.isDeletion && !deletions.some((deletion) => deletion > between.stamp);
+    return !between.isDeletion && this.#world.checks.attempts.lastDeletionOf(item) <= between.stamp;
   }
 
   /** Whether conditions are guaranteed for a write of this process now. */
@@ -126,11 +111,9 @@ export class Conditions {
   /**
    * Whether a process considers all running servers live, and there was always a server that had everything.
    */
-  #isAmongAll({ members }: Process): boolean {
-    const { servers, network } = this.#world;
-    const live = new Set(members.filter(isLive).map(({ id }) => id));
-    return network.wasReliable && !this.#isCutOff &&
-      servers.every(({ running, disk }) => running === undefined || live.has(disk.id));
+  #isAmongAll({ liveIds: live }: Process): boolean {
+    const { runningServers, network } = this.#world;
+    return network.wasReliable && !this.#isCutOff && runningServers.every(({ disk }) => live.has(disk.id));
   }
 }
 
@@ -154,11 +137,9 @@ export class Locks {
     this.#holder = { name, until };
     this.#world.statistics.countSituation("a lock is taken");
     if (!this.#isJudged) return;
-    assertCheck(
-      holder === undefined || holder.until <= this.#world.now,
-      "locks",
-      () => `${name} got the lock while ${holder?.name} holds it`,
-    );
+    if (holder !== undefined && holder.until > this.#world.now) {
+      fail("locks", `${name} got the lock while ${holder.name} holds it`);
+    }
   }
 
   /** Notes that a client releases the lock, or gives up. */
@@ -176,6 +157,6 @@ export class Locks {
   find({ isThere, isPromised }: { isThere: boolean; isPromised: boolean }): void {
     this.#isJudged &&= isPromised;
     if (!this.#isJudged) return;
-    assertCheck(isThere || !this.#isMade, "locks", () => "A file that was moved under a lock has disappeared");
+    if (!isThere && this.#isMade) fail("locks", "A file that was moved under a lock has disappeared");
   }
 }

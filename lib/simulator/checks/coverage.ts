@@ -10,7 +10,7 @@ import type { CircleName, Forward, Report } from "../../ring/message.ts";
 import { type Stamp, stampZero } from "../../ring/stamp.ts";
 import type { Input } from "../../ring/step.ts";
 import { type Disk, sha256 } from "../disk.ts";
-import { assertCheck } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
 import type { Answering } from "./checks.ts";
@@ -68,11 +68,9 @@ export class Coverage {
     const isDone = word.deed === "stored" || word.deed === "failed";
     if (isSaid || members !== undefined || !isDone) return;
     const lists = [process?.members ?? [], this.#world.checks.listBefore({ disk })];
-    assertCheck(
-      lists.some((list) => listDigest(list, sha256) === errand.list),
-      "durable",
-      () => `${name} reported in an envelope without its list, which is not the creator's`,
-    );
+    if (!lists.some((list) => listDigest(list, sha256) === errand.list)) {
+      fail("durable", `${name} reported in an envelope without its list, which is not the creator's`);
+    }
   }
 
   handleReport({ disk, process }: Server, { circle }: Report): void {
@@ -100,13 +98,10 @@ export class Coverage {
       member.id !== disk.id && isLive(member) && before.some((one) => one.id === member.id && isLive(one))
     );
     const unasked = others.find(({ id }) => (this.#looks.get(`${id} ${ask.item}`) ?? -Infinity) < askedAt);
-    assertCheck(
-      unasked === undefined,
-      "reads",
-      () =>
-        `${name} answered that there is no "${ask.item}", but has not asked ` +
-        this.#world.trace.nameOf(unasked?.id ?? ""),
-    );
+    if (unasked !== undefined) {
+      const other = this.#world.trace.nameOf(unasked.id);
+      fail("reads", `${name} answered that there is no "${ask.item}", but has not asked ${other}`);
+    }
   }
 
   /** Checks that the creator of an acknowledged write knows all members that the reporting servers knew. */
@@ -128,17 +123,18 @@ export class Coverage {
     });
     // It is sufficient if one circle is complete: the check does not know for which one the client has waited.
     const [first] = unheard;
-    assertCheck(
-      first === undefined || unheard.includes(undefined),
-      "durable",
-      () =>
+    if (first !== undefined && !unheard.includes(undefined)) {
+      fail(
+        "durable",
         `${name} acknowledged "${answer.item}", but did not know ` +
-        `${this.#world.trace.nameOf(first?.unknown.id ?? "")}, which ` +
-        `${this.#world.trace.nameOf(first?.reporter.id ?? "")} knew when it reported`,
-    );
+          `${this.#world.trace.nameOf(first.unknown.id)}, which ` +
+          `${this.#world.trace.nameOf(first.reporter.id)} knew when it reported`,
+      );
+    }
   }
 }
 
-function nameOf({ creator, boot, sequence }: CircleName): string {
+/** A text that identifies a circle in the whole ring. */
+export function nameOf({ creator, boot, sequence }: CircleName): string {
   return `${creator} ${boot} ${sequence}`;
 }

@@ -11,7 +11,7 @@
  * joined.
  */
 import { isLive, type MemberId } from "../../ring/membership/member.ts";
-import { assertCheck } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { NetworkQuality } from "../network/network.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
@@ -42,13 +42,13 @@ export function expectGone(
     for (const survivor of survivors) {
       const seen = survivor.process?.members ?? [];
       const wrong = seen.find((member) => isLive(member) ? gone.has(member.id) : staying.has(member.id));
-      assertCheck(
-        wrong === undefined,
-        "deadlines",
-        () =>
+      if (wrong !== undefined) {
+        fail(
+          "deadlines",
           `${survivor.name} says ${withinMs} ms after ${victims.map(({ name }) => name)} stopped` +
-          ` that ${world.trace.nameOf(wrong?.id ?? "")} is ${wrong?.status}`,
-      );
+            ` that ${world.trace.nameOf(wrong.id)} is ${wrong.status}`,
+        );
+      }
     }
     world.statistics.countSituation("a dead server is removed from the circle");
   });
@@ -74,12 +74,10 @@ export function expectMerged(world: World): void {
     if (world.disturbances > disturbances) return;
     const all = new Set(world.servers.filter(isInside).map(({ disk }) => disk.id));
     for (const { name, process } of servers) {
-      const live = process?.members.filter(isLive).map(({ id }) => id) ?? [];
-      assertCheck(
-        isSameSet(all, live),
-        "deadlines",
-        () => `${name} knows ${live.length} of ${all.size} live servers ${mergeMsMax} ms after a partition`,
-      );
+      const live = process?.liveIds ?? new Set();
+      if (!isSameSet(all, live)) {
+        fail("deadlines", `${name} knows ${live.size} of ${all.size} live servers ${mergeMsMax} ms after a partition`);
+      }
     }
     world.statistics.countSituation("the ring is one again in time after a partition");
   });
@@ -87,7 +85,7 @@ export function expectMerged(world: World): void {
 
 /** Expects that no server is declared dead for a while; called at the beginning of a short fault. */
 export function expectKept(world: World, { forMs }: { forMs: number }): void {
-  const servers = world.servers.filter(({ isUp }) => isUp);
+  const servers = world.upServers;
   if (world.hasHomes || !isOrderly(world, servers)) return;
   const { disturbances } = world;
   const until = world.now + forMs;
@@ -106,17 +104,13 @@ function assertNobodyGone(world: World, servers: readonly Server[]): void {
     const gone = process?.members.find((member) =>
       !isLive(member) && servers.some(({ disk }) => disk.id === member.id)
     );
-    assertCheck(
-      gone === undefined,
-      "deadlines",
-      () => `${name} declared ${world.trace.nameOf(gone?.id ?? "")} dead too soon`,
-    );
+    if (gone !== undefined) fail("deadlines", `${name} declared ${world.trace.nameOf(gone.id)} dead too soon`);
   }
 }
 
 /** Expects that all requests are served; called when a single link breaks in one direction. */
 export function expectDetours(world: World): void {
-  const servers = world.servers.filter(({ isUp }) => isUp);
+  const servers = world.upServers;
   const isEnough = servers.length >= world.minCopies && servers.every(({ disk }) => !disk.isFull);
   // The link to a relay carries the messages of other links, too.
   if (isEnough && !world.hasHomes && isOrderly(world, servers)) world.detourSince = world.now;
@@ -124,14 +118,13 @@ export function expectDetours(world: World): void {
 
 /** Whether all servers are alive, no link is cut, and nothing has happened for a while. */
 function isOrderly(world: World, servers: readonly Server[]): boolean {
-  if (world.network.isCut || !isPrompt(world) || world.now - world.previouslyDisturbedAt < calmMs) {
-    return false;
-  }
+  return isPrompt(world) && world.now - world.previouslyDisturbedAt >= calmMs && areOneRing(servers);
+}
+
+/** Whether these servers are alive, and exactly they are live in all their lists. */
+export function areOneRing(servers: readonly Server[]): boolean {
   const all = new Set(servers.map(({ disk }) => disk.id));
-  return servers.every(({ process }) => {
-    const live = process?.members.filter(isLive).map(({ id }) => id) ?? [];
-    return process?.isAlive === true && isSameSet(all, live);
-  });
+  return servers.every(({ process }) => process?.isAlive === true && isSameSet(all, process.liveIds));
 }
 
 /** Whether deadlines hold: the network and all processes are quick, and no message is still delayed by a cut link. */
@@ -145,8 +138,8 @@ export function isGood({ breakChance, lossChance, slowChance, hasLinks, ...quali
   return !hasLinks && breakChance + lossChance + slowChance === 0 && quality.delayMsMax <= delayMsMax;
 }
 
-function isSameSet(all: ReadonlySet<MemberId>, ids: readonly MemberId[]): boolean {
-  return ids.length === all.size && ids.every((id) => all.has(id));
+function isSameSet(all: ReadonlySet<MemberId>, ids: ReadonlySet<MemberId>): boolean {
+  return ids.size === all.size && [...ids].every((id) => all.has(id));
 }
 
 /** How long an answer may take, whatever server dies meanwhile, in milliseconds. */
@@ -185,11 +178,9 @@ export function assertService(world: World, server: Server, answering: Answering
   const { length: joined } = world.servers.filter(({ disk, process }) =>
     process !== undefined && (process.startedAt > askedAt || !knew.live.has(disk.id))
   );
-  assertCheck(
-    tookMs <= answerMsMax + joined * joinMsMax + syncsMax * world.syncMsMax,
-    "service",
-    () => `${server.name} took ${tookMs} ms to answer ${ask.type} "${ask.item}"`,
-  );
+  if (tookMs > answerMsMax + joined * joinMsMax + syncsMax * world.syncMsMax) {
+    fail("service", `${server.name} took ${tookMs} ms to answer ${ask.type} "${ask.item}"`);
+  }
   const hasEnough = world.minCopies === 1;
   // All other servers that have the damaged file may have died.
   const isDamaged = server.disk.damaged.has(ask.item);
@@ -198,11 +189,9 @@ export function assertService(world: World, server: Server, answering: Answering
   // If a server has died or joined, it may have replaced the record before: the outcome is unknown.
   const isContested = "replaces" in ask && (joined > 0 || world.previouslyDisturbedAt >= askedAt - joinMsMax);
   const isUnknown = answer.status === 504 && (!hasEnough || isContested);
-  assertCheck(
-    answer.status < 500 || isRefused || isUnknown,
-    "service",
-    () => `${server.name} answered ${ask.type} "${ask.item}" with ${answer.status}`,
-  );
+  if (answer.status >= 500 && !isRefused && !isUnknown) {
+    fail("service", `${server.name} answered ${ask.type} "${ask.item}" with ${answer.status}`);
+  }
 }
 
 /**
@@ -216,13 +205,13 @@ function assertDetour(world: World, server: Server, { ask, askedAt, answer }: An
   world.statistics.countSituation("a message takes another way around a broken link");
   const tookMs = world.now - askedAt;
   const mostMs = "replaces" in ask ? contestedMsMax : detourMsMax;
-  assertCheck(
-    answer.status < 500 && tookMs <= mostMs + syncsMax * world.syncMsMax,
-    "service",
-    () =>
+  if (answer.status >= 500 || tookMs > mostMs + syncsMax * world.syncMsMax) {
+    fail(
+      "service",
       `${server.name} answered ${ask.type} "${ask.item}" with ${answer.status} after ${tookMs} ms` +
-      ", though only one link was broken",
-  );
+        ", though only one link was broken",
+    );
+  }
 }
 
 /** Checks that a server with a wrong clock, or with too few others, has refused a write. */
@@ -231,16 +220,15 @@ function assertRefusal(world: World, server: Server, answering: Answering): void
   if (ask.type === "GET" || answer.status === 503 || answer.status === 404) return;
   // A request waits in a paused or slow server, which may learn of other servers before it handles the request.
   if (process.isSlow || process.disturbedAt >= askedAt) return;
-  assertCheck(
-    knew.live.size >= world.minCopies,
-    "refusals",
-    () => `${server.name} accepted a write with ${knew.live.size} live servers, and needs ${world.minCopies}`,
-  );
-  assertCheck(
-    Math.abs(knew.clockError) < clockMsMax || !isPlain(world, server),
-    "refusals",
-    () => `${server.name} accepted a write while its clock was wrong by ${knew.clockError} ms`,
-  );
+  if (knew.live.size < world.minCopies) {
+    fail(
+      "refusals",
+      `${server.name} accepted a write with ${knew.live.size} live servers, and needs ${world.minCopies}`,
+    );
+  }
+  if (Math.abs(knew.clockError) >= clockMsMax && isPlain(world, server)) {
+    fail("refusals", `${server.name} accepted a write while its clock was wrong by ${knew.clockError} ms`);
+  }
 }
 
 /** Whether the clocks of all other servers are right, and this server has seen some of them. */

@@ -2,13 +2,13 @@
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import { isLive, type Member } from "../../ring/membership/member.ts";
 import { type Disk, sha256 } from "../disk.ts";
-import { assertCheck } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
 
 /** Throws a `SimulationFailure` unless all servers have the same list and the same files. */
 export function assertSettled(world: World): void {
-  const live = world.servers.filter(({ running }) => running !== undefined);
+  const live = world.runningServers;
   const [first, ...others] = live;
   if (first === undefined || world.isBodyLost) return;
   assertLists(world, live);
@@ -27,11 +27,7 @@ export function assertSettled(world: World): void {
 function assertCompared({ trace }: World, live: readonly Server[]): void {
   for (const { process, name } of live) {
     const open = process?.completeness?.uncompared.find((id) => live.some(({ disk }) => disk.id === id));
-    assertCheck(
-      open === undefined,
-      "pulls",
-      () => `At the end ${name} has not compared with ${trace.nameOf(open ?? "")}`,
-    );
+    if (open !== undefined) fail("pulls", `At the end ${name} has not compared with ${trace.nameOf(open)}`);
   }
 }
 
@@ -54,13 +50,13 @@ function assertLists(world: World, live: readonly Server[]): void {
       const isRight = live.includes(other)
         ? member?.status === "alive" && member.address === other.address
         : member === undefined || !isLive(member);
-      assertCheck(
-        isRight,
-        "lists",
-        () =>
+      if (!isRight) {
+        fail(
+          "lists",
           `At the end ${server.name} lists ${other.name} as ${member?.status ?? "unknown"}, ` +
-          `but it is ${live.includes(other) ? "live" : "gone"}`,
-      );
+            `but it is ${live.includes(other) ? "live" : "gone"}`,
+        );
+      }
     }
     assertNoGhost(world, server);
   }
@@ -70,11 +66,9 @@ function assertLists(world: World, live: readonly Server[]): void {
 function assertNoGhost({ retired, trace }: World, server: Server): void {
   for (const disk of retired) {
     const member = memberOf(server, disk);
-    assertCheck(
-      member === undefined || !isLive(member),
-      "lists",
-      () => `At the end ${server.name} lists ${trace.nameOf(disk.id)} as live, whose disk is lost`,
-    );
+    if (member !== undefined && isLive(member)) {
+      fail("lists", `At the end ${server.name} lists ${trace.nameOf(disk.id)} as live, whose disk is lost`);
+    }
   }
 }
 
@@ -87,11 +81,9 @@ function assertSameCircle({ trace }: World, a: Server, b: Server): void {
   const [ours, theirs] = [membersOf(a), membersOf(b)];
   const start = theirs.findIndex(({ id }) => id === ours[0]?.id);
   const turned = [...theirs.slice(start), ...theirs.slice(0, start)];
-  assertCheck(
-    JSON.stringify(ours.map(fields)) === JSON.stringify(turned.map(fields)),
-    "lists",
-    () => `At the end ${a.name} has [${trace.list(ours)}] and ${b.name} [${trace.list(theirs)}]`,
-  );
+  if (JSON.stringify(ours.map(fields)) !== JSON.stringify(turned.map(fields))) {
+    fail("lists", `At the end ${a.name} has [${trace.list(ours)}] and ${b.name} [${trace.list(theirs)}]`);
+  }
 }
 
 function fields({ id, incarnation, status, address, position }: Member): readonly unknown[] {
@@ -101,11 +93,9 @@ function fields({ id, incarnation, status, address, position }: Member): readonl
 function assertSameFiles(a: Server, b: Server): void {
   const names = [...a.disk.records, ...b.disk.records].map(({ name }) => name);
   const differs = names.find((name) => !isSame(a.disk.look(name), b.disk.look(name)));
-  assertCheck(
-    a.disk.digest === b.disk.digest && differs === undefined,
-    "files",
-    () => `At the end ${a.name} and ${b.name} differ in "${differs ?? "a record"}"`,
-  );
+  if (a.disk.digest !== b.disk.digest || differs !== undefined) {
+    fail("files", `At the end ${a.name} and ${b.name} differ in "${differs ?? "a record"}"`);
+  }
 }
 
 /**
@@ -119,7 +109,7 @@ function isSame(a: FileRecord | undefined, b: FileRecord | undefined): boolean {
 function assertBodies(live: readonly Server[]): void {
   for (const { disk, name } of live) {
     const bare = disk.records.find((record) => !hasItsBody(disk, record));
-    assertCheck(bare === undefined, "files", () => `At the end ${name} has "${bare?.name}" without its body`);
+    if (bare !== undefined) fail("files", `At the end ${name} has "${bare.name}" without its body`);
   }
 }
 
@@ -141,10 +131,8 @@ function assertAcknowledged({ checks: { history } }: World, live: readonly Serve
     const bare = live.find(({ disk }) => !history.holds(disk, record));
     const isLost = history.wasDamaged(record) && !live.some(({ disk }) => history.holds(disk, record));
     if (isLost) continue;
-    assertCheck(
-      bare === undefined,
-      "files",
-      () => `At the end ${bare?.name} lost the acknowledged write ${record.stamp}, "${record.name}"`,
-    );
+    if (bare !== undefined) {
+      fail("files", `At the end ${bare.name} lost the acknowledged write ${record.stamp}, "${record.name}"`);
+    }
   }
 }

@@ -8,7 +8,7 @@
 import { isLive, type Member } from "../../ring/membership/member.ts";
 import { writeMovingMsMax } from "../../ring/replication/writes.ts";
 import type { Effect, Input, Token } from "../../ring/step.ts";
-import { assertCheck } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { Process } from "../process.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
@@ -51,11 +51,9 @@ export class FirstFileChecks {
       if (this.#serving.delete(process)) pulls.handleFirstLapsed(process);
       // A step can show a slow process how long a timer has been overdue.
       const isDelayed = process.isSlow || process.disturbedAt === this.#world.now;
-      assertCheck(
-        !step.before.hasFirstFiles || isDelayed || this.#hasReason(process, step),
-        "serving",
-        () => `${name} stops answering for the site, although it has missed no write to it`,
-      );
+      if (step.before.hasFirstFiles && !isDelayed && !this.#hasReason(process, step)) {
+        fail("serving", `${name} stops answering for the site, although it has missed no write to it`);
+      }
       return;
     }
     const hasBegun = !this.#serving.has(process);

@@ -11,14 +11,14 @@
  * - `whole`: in an undisturbed ring, no server shows a change that was refused everywhere.
  * - `refusals`: no write fails because a server keeps its space for the site.
  */
-import { changeName, type FileRecord } from "../../ring/file_record.ts";
+import type { FileRecord } from "../../ring/file_record.ts";
 import { isLive, type MemberId } from "../../ring/membership/member.ts";
 import { pageTimeoutMs } from "../../ring/repair/pull.ts";
 import { awaitMs } from "../../ring/repair/repair.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { Effect, Input } from "../../ring/step.ts";
 import type { Disk } from "../disk.ts";
-import { assertCheck } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { Process } from "../process.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
@@ -61,28 +61,11 @@ export class HeardRecords {
   readonly #world: World;
   readonly #heard = new Map<Disk, Map<string, Heard>>();
   readonly #accounts = new Map<Process, Account>();
-  /** The records of each write that a server has tried to store, and the stamp of the last change with each list. */
-  readonly #writes = new Map<Stamp, readonly FileRecord[]>();
-  readonly #changes = new Map<string, Stamp>();
-  /** The greatest stamp among these writes for each name, and the greatest one of a deletion. */
-  readonly #newest = new Map<string, Stamp>();
-  readonly #deletions = new Map<string, Stamp>();
   /** The changes that all servers know to be refused. */
   readonly #refused = new Set<Stamp>();
 
   constructor(world: World) {
     this.#world = world;
-  }
-
-  /** Handles a record that a server is about to store. */
-  handleStore(write: FileRecord): void {
-    const records = this.#world.checks.changes.recordsIn(write);
-    if (write.name === changeName) this.#changes.set(write.sha256, write.stamp);
-    if (write.name === changeName || !this.#writes.has(write.stamp)) this.#writes.set(write.stamp, records);
-    for (const { name, stamp, deleted } of records) {
-      if (stamp > (this.#newest.get(name) ?? "")) this.#newest.set(name, stamp);
-      if (deleted && stamp > (this.#deletions.get(name) ?? "")) this.#deletions.set(name, stamp);
-    }
   }
 
   /** Handles a step whose effects are performed. */
@@ -144,11 +127,11 @@ export class HeardRecords {
   handleAnswer(server: Server, answering: Answering): void {
     const { ask, answer: { status, stamp = "" }, process } = answering;
     if (ask.type === "GET") return this.#handleRead(server, answering);
-    const live = new Set(process.members.filter(isLive).map(({ id }) => id));
-    const disks = this.#world.servers.map(({ disk }) => disk).filter(({ id }) => live.has(id));
+    const { servers, checks: { attempts } } = this.#world;
+    const disks = servers.map(({ disk }) => disk).filter(({ id }) => process.liveIds.has(id));
     const note = (isConfirmed: boolean) => {
       for (const disk of disks) {
-        for (const record of this.#writes.get(stamp) ?? []) this.#note(disk, { record, isConfirmed });
+        for (const record of attempts.recordsOf(stamp)) this.#note(disk, { record, isConfirmed });
       }
     };
     if (status < 300 && !("before" in ask)) {
@@ -156,17 +139,19 @@ export class HeardRecords {
       this.#ifUndisturbed(() => note(true));
     }
     if (status !== 507) return;
-    if (ask.type === "CHANGE") this.#ifUndisturbed(() => this.#refused.add(this.#changes.get(ask.list.sha256) ?? ""));
+    if (ask.type === "CHANGE") this.#ifUndisturbed(() => this.#refused.add(attempts.lastChangeWith(ask.list)));
     // Only the creator has a large body at first, and it may have had no space for that.
     if (ask.type === "PUT" && ask.body === undefined) return;
     if (!disks.some(({ keepsReserve, isFull }) => keepsReserve && !isFull)) return;
     // A disk may have been freed at this very moment.
-    this.#world.schedule(1, () =>
-      assertCheck(
-        this.#world.previouslyDisturbedAt >= answering.askedAt,
-        "refusals",
-        () => `${server.name} answered that there is no room for "${ask.item}", but a server only keeps its reserve`,
-      ));
+    this.#world.schedule(1, () => {
+      if (this.#world.previouslyDisturbedAt < answering.askedAt) {
+        fail(
+          "refusals",
+          `${server.name} answered that there is no room for "${ask.item}", but a server only keeps its reserve`,
+        );
+      }
+    });
   }
 
   /** Calls `then` in a moment, if all messages that were just sent have certainly arrived by then. */
@@ -185,19 +170,16 @@ export class HeardRecords {
     const { disk, name } = server;
     if (disk.wasDamaged || !this.#world.sitePlaces.includes(item)) return;
     this.#assertPrompt(server, answering);
-    assertCheck(
-      !this.#refused.has(stamp) || stamp === "",
-      "whole",
-      () => `${name} shows "${item}" of the change ${stamp}, which was refused everywhere`,
-    );
+    if (this.#refused.has(stamp) && stamp !== "") {
+      fail("whole", `${name} shows "${item}" of the change ${stamp}, which was refused everywhere`);
+    }
     const { record, at = Infinity, isConfirmed } = this.#heard.get(disk)?.get(item) ?? {};
     if (record === undefined || at >= askedAt || (status !== 200 && status !== 404)) return;
     if (!isConfirmed && record.deleted && item.endsWith("/_headers")) return;
-    assertCheck(
-      status === 200 ? stamp >= record.stamp : !isConfirmed || (this.#deletions.get(item) ?? "") >= record.stamp,
-      "heard",
-      () => `${name} answered GET "${item}" with ${status} ${stamp}, after it had heard of ${record.stamp}`,
-    );
+    const deletion = this.#world.checks.attempts.lastDeletionOf(item);
+    if (status === 200 ? stamp < record.stamp : isConfirmed && deletion < record.stamp) {
+      fail("heard", `${name} answered GET "${item}" with ${status} ${stamp}, after it had heard of ${record.stamp}`);
+    }
   }
 
   #assertPrompt({ disk, name }: Server, { ask: { item }, askedAt, answer, knew, process }: Answering): void {
@@ -206,13 +188,11 @@ export class HeardRecords {
     const hasLists = others.length > 0 && others.every(({ id }) => (listedAt.get(id) ?? Infinity) < askedAt);
     // A server also waits for a member that has sent MISSED, and is gone.
     const isSettled = askedAt > disturbedAt + awaitMs && this.#runsSince(process, disturbedAt);
-    if (!hasLists || !isSettled || knew.stamp === undefined || knew.stamp !== this.#newest.get(item)) return;
+    if (!hasLists || !isSettled || knew.stamp !== this.#world.checks.attempts.newestOf(item)) return;
     const tookMs = this.#world.now - askedAt;
-    assertCheck(
-      answer.status !== 503 && tookMs === 0,
-      "waits",
-      () => `${name} has the newest "${item}", but answered ${answer.status} after ${tookMs} ms`,
-    );
+    if (answer.status === 503 || tookMs !== 0) {
+      fail("waits", `${name} has the newest "${item}", but answered ${answer.status} after ${tookMs} ms`);
+    }
   }
 
   /** Whether a process has run at full speed, and with a steady clock. */

@@ -18,7 +18,8 @@ import { higherStamp } from "../../storage/store_rules.ts";
 import type { Answering } from "./checks.ts";
 import { isContested, isLoser } from "../conditional_clients.ts";
 import type { Disk } from "../disk.ts";
-import { assertCheck } from "../failure.ts";
+import { nameOf } from "./coverage.ts";
+import { fail } from "../failure.ts";
 import type { Process } from "../process.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
@@ -103,11 +104,9 @@ export class History {
     const { highestStamp } = disk.load();
     for (const stamp of this.#carried.get(nameOf(circle)) ?? []) {
       this.#noteFailed(disk, stamp);
-      assertCheck(
-        stamp <= highestStamp,
-        "stamps",
-        () => `${name} has no room for ${stamp}, but has saved only the ceiling ${highestStamp}`,
-      );
+      if (stamp > highestStamp) {
+        fail("stamps", `${name} has no room for ${stamp}, but has saved only the ceiling ${highestStamp}`);
+      }
     }
   }
 
@@ -154,27 +153,19 @@ export class History {
     // A conditional write has the stamp with which it claimed the name. Other writes may have got a stamp
     // since.
     const newestBefore = isContested(name) ? disk.look(name)?.stamp ?? "" : disk.highestStamp;
-    assertCheck(
-      !isNew || stamp.endsWith(disk.id),
-      "stamps",
-      () => `A write to "${record.name}" has the unknown stamp ${stamp}`,
-    );
-    assertCheck(
-      !isNew || stamp > newestBefore || isLoser(record),
-      "stamps",
-      () => `A server made the stamp ${stamp}, but has ${newestBefore} on its disk`,
-    );
+    if (isNew && !stamp.endsWith(disk.id)) fail("stamps", `A write to "${record.name}" has the unknown stamp ${stamp}`);
+    if (isNew && stamp <= newestBefore && !isLoser(record)) {
+      fail("stamps", `A server made the stamp ${stamp}, but has ${newestBefore} on its disk`);
+    }
     this.#addRecord(record);
   }
 
   /** Notes a record: a stamp may belong to one write only. */
   #addRecord(record: FileRecord): void {
     const known = this.#records.get(record.stamp);
-    assertCheck(
-      known === undefined || isSameRecord(known, record),
-      "stamps",
-      () => `A write to "${record.name}" and another one have the same stamp ${record.stamp}`,
-    );
+    if (known !== undefined && !isSameRecord(known, record)) {
+      fail("stamps", `A write to "${record.name}" and another one have the same stamp ${record.stamp}`);
+    }
     if (known !== undefined) return;
     this.#records.set(record.stamp, record);
     this.#madeAt.set(record.stamp, this.#world.now);
@@ -191,11 +182,7 @@ export class History {
     const refusal = this.#refused.get(stamp);
     if (refusal === undefined) return;
     const wasThere = refusal.live.has(disk) && (process?.startedAt ?? 0) < refusal.at;
-    assertCheck(
-      !wasThere,
-      "refusals",
-      () => `${server} stored "${name}" ${stamp} after the answer that there is no room for it`,
-    );
+    if (wasThere) fail("refusals", `${server} stored "${name}" ${stamp} after the answer that there is no room for it`);
     this.#refused.delete(stamp);
   }
 
@@ -209,13 +196,10 @@ export class History {
       if (!isAsked) continue;
       this.#refused.set(stamp, { at: this.#world.now, live: new Set(this.#believed(process)) });
       const holder = this.#world.allDisks.find((disk) => disk.look(name)?.stamp === stamp);
-      assertCheck(
-        holder === undefined,
-        "refusals",
-        () =>
-          `${server.name} answered that no server has room for "${name}", but ` +
-          `${this.#world.trace.nameOf(holder?.id ?? "")} has it`,
-      );
+      if (holder !== undefined) {
+        const other = this.#world.trace.nameOf(holder.id);
+        fail("refusals", `${server.name} answered that no server has room for "${name}", but ${other} has it`);
+      }
     }
   }
 
@@ -232,23 +216,18 @@ export class History {
       this.#world.statistics.countSituation("a version is added before another one");
       return this.#world.checks.versions.handleAcknowledged(record);
     }
-    assertCheck(
-      stamp > (knew.stamp ?? ""),
-      "order",
-      () => `${server.name} acknowledged "${ask.item}" below ${knew.stamp}, which it had before`,
-    );
+    if (stamp <= (knew.stamp ?? "")) {
+      fail("order", `${server.name} acknowledged "${ask.item}" below ${knew.stamp}, which it had before`);
+    }
     this.#assertOrder(server, { answering, record });
     const holders = this.#world.allDisks.filter((disk) => this.holds(disk, record));
     const believed = this.#believed(process);
     this.#world.checks.coverage.assertAllHeard(server, { answering, believed });
     for (const disk of believed) {
-      assertCheck(
-        holders.includes(disk) || this.#hasFailed(disk, stamp),
-        "durable",
-        () =>
-          `${server.name} acknowledged "${ask.item}" when ` +
-          `${this.#world.trace.nameOf(disk.id)} did not have it on disk`,
-      );
+      if (!holders.includes(disk) && !this.#hasFailed(disk, stamp)) {
+        const other = this.#world.trace.nameOf(disk.id);
+        fail("durable", `${server.name} acknowledged "${ask.item}" when ${other} did not have it on disk`);
+      }
     }
     for (const disk of believed) this.#assertLapsed(disk, record);
     const { minCopies } = this.#world;
@@ -256,18 +235,18 @@ export class History {
     // A damaged record may have been on the disk when it was counted.
     const most = counted.filter((disk) => holders.includes(disk) || disk.wasDamaged).length;
     const least = believed.filter((disk) => !this.#hasFailed(disk, stamp)).length;
-    assertCheck(
-      copies !== undefined && copies >= Math.max(minCopies, least) && copies <= most,
-      "durable",
-      () =>
+    if (copies === undefined || copies < Math.max(minCopies, least) || copies > most) {
+      fail(
+        "durable",
         `${server.name} reported ${copies} copies of "${ask.item}"; there are ${least}–${most}, ` +
-        `and ${minCopies} are required`,
-    );
+          `and ${minCopies} are required`,
+      );
+    }
     if (least < most) {
       this.#world.statistics.countSituation("a write is acknowledged with fewer copies");
     }
     const { now } = this.#world;
-    const isWhole = this.#world.servers.every(({ running, disk }) => running === undefined || believed.includes(disk));
+    const isWhole = this.#world.runningServers.every(({ disk }) => believed.includes(disk));
     const acknowledgement = {
       record,
       at: now,
@@ -305,11 +284,8 @@ export class History {
         return held !== undefined && held.stamp >= record.stamp && this.isAcknowledged(held);
       });
       if (!isKnown || (isJoining && !server.process?.isAliveFor(record.name))) continue;
-      assertCheck(
-        this.holds(server.disk, record) || (isJoining && server.process?.hasDue(record) === true),
-        "reads",
-        () => `${server.name} is alive, but lacks "${record.name}" ${record.stamp}`,
-      );
+      if (this.holds(server.disk, record) || (isJoining && server.process?.hasDue(record))) continue;
+      fail("reads", `${server.name} is alive, but lacks "${record.name}" ${record.stamp}`);
     }
   }
 
@@ -323,11 +299,9 @@ export class History {
     const known = new Set(process?.members.filter(({ status }) => status !== "forgotten").map(({ id }) => id));
     for (const { record, isWhole, holders } of this.acknowledged) {
       if (!isWhole || !holders.some(({ id }) => known.has(id))) continue;
-      assertCheck(
-        this.holds(disk, record),
-        "pulls",
-        () => `${name} claims to have everything, but lacks "${record.name}" ${record.stamp}`,
-      );
+      if (!this.holds(disk, record)) {
+        fail("pulls", `${name} claims to have everything, but lacks "${record.name}" ${record.stamp}`);
+      }
     }
   }
 
@@ -337,11 +311,8 @@ export class History {
     if (server?.process?.isAliveFor(record.name) !== true || disk.wasDamaged) return;
     // A server that was cut off learns only now that it has missed something.
     if (!this.#world.network.wasReliable) return;
-    assertCheck(
-      this.holds(disk, record) || (!server.process.isAlive && server.process.hasDue(record)),
-      "reads",
-      () => `${server.name} is alive without "${record.name}", for which it had no room`,
-    );
+    if (this.holds(disk, record) || (!server.process.isAlive && server.process.hasDue(record))) return;
+    fail("reads", `${server.name} is alive without "${record.name}", for which it had no room`);
   }
 
   /** Checks that a write is newer than all that were acknowledged before it was requested. */
@@ -350,31 +321,28 @@ export class History {
       const { record: before, at } = acknowledgement;
       if (at >= answering.askedAt) continue;
       if (!acknowledgement.believed.has(server.disk)) continue;
-      assertCheck(
-        record.stamp > before.stamp,
-        "order",
-        () =>
+      if (record.stamp <= before.stamp) {
+        fail(
+          "order",
           `${server.name} acknowledged "${record.name}" at ${record.stamp}, ` +
-          `after ${before.stamp} was acknowledged`,
-      );
+            `after ${before.stamp} was acknowledged`,
+        );
+      }
     }
   }
 
   /** The write that an answer is about; it must be the requested one. */
   #acknowledgedRecord(server: Server, { ask, answer: { stamp = "" } }: Answering): FileRecord {
     const record = this.#records.get(stamp);
-    assertCheck(
-      record !== undefined,
-      "answers",
-      () => `${server.name} acknowledged a write to "${ask.item}" with the unknown stamp ${stamp}`,
-    );
-    assertCheck(
-      record.name === ask.item && (record.deleted === true) === (ask.type === "DELETE") &&
-        (ask.type !== "PUT" || (record.sha256 === ask.sha256 && record.size === ask.size)),
-      "answers",
-      () => `${server.name} acknowledged ${ask.type} "${ask.item}" with the stamp of another write`,
-    );
-    assertCheck(!this.#answered.has(stamp), "answers", () => `Two requests were acknowledged with the stamp ${stamp}`);
+    if (record === undefined) {
+      fail("answers", `${server.name} acknowledged a write to "${ask.item}" with the unknown stamp ${stamp}`);
+    }
+    const isAsked = record.name === ask.item && (record.deleted === true) === (ask.type === "DELETE") &&
+      (ask.type !== "PUT" || (record.sha256 === ask.sha256 && record.size === ask.size));
+    if (!isAsked) {
+      fail("answers", `${server.name} acknowledged ${ask.type} "${ask.item}" with the stamp of another write`);
+    }
+    if (this.#answered.has(stamp)) fail("answers", `Two requests were acknowledged with the stamp ${stamp}`);
     return record;
   }
 
@@ -391,13 +359,13 @@ export class History {
       const { record, at } = acknowledgement;
       if (at >= askedAt) continue;
       const isInAnswer = status === 200 ? stamp >= record.stamp : record.deleted || this.#isDeletedAfter(record);
-      assertCheck(
-        isInAnswer || !this.#isOwed(server, { answering, acknowledgement }),
-        "reads",
-        () =>
+      if (!isInAnswer && this.#isOwed(server, { answering, acknowledgement })) {
+        fail(
+          "reads",
           `${server.name} answered ${ask.type} "${ask.item}" with ${status} ${stamp},` +
-          ` after ${record.stamp} was acknowledged`,
-      );
+            ` after ${record.stamp} was acknowledged`,
+        );
+      }
     }
   }
 
@@ -419,7 +387,7 @@ export class History {
       return this.#world.servers.some((holder) => holder.isUp && holders.includes(holder.disk));
     }
     if (!isWhole || !this.#world.network.wasReliable || this.#wasDamaged()) return false;
-    const live = new Set(process.members.filter(isLive).map(({ id }) => id));
+    const live = process.liveIds;
     return this.#world.servers.some((holder) =>
       holders.includes(holder.disk) && runsSince(at, holder) &&
       knew.live.has(holder.disk.id) && live.has(holder.disk.id) &&
@@ -435,7 +403,7 @@ export class History {
 
   /** The disks of the members that a process considers live, and its own. */
   #believed(process: Process): readonly Disk[] {
-    const live = new Set(process.members.filter(isLive).map(({ id }) => id));
+    const live = process.liveIds;
     return this.#world.allDisks.filter((disk) => live.has(disk.id) || disk.id === process.id);
   }
 
@@ -470,16 +438,12 @@ export class History {
 
   #assertBody(server: Server, { answer: { item, stamp = "" }, isPassedOn }: Answering): void {
     const record = this.#records.get(stamp);
-    assertCheck(
-      record !== undefined && record.name === item && !record.deleted,
-      "reads",
-      () => `${server.name} answered GET "${item}" with ${stamp}, which is the stamp of another file`,
-    );
-    assertCheck(
-      isPassedOn || server.disk.hasBody(record.sha256),
-      "reads",
-      () => `${server.name} answered GET "${item}" with 200, but does not have its body`,
-    );
+    if (record === undefined || record.name !== item || record.deleted) {
+      fail("reads", `${server.name} answered GET "${item}" with ${stamp}, which is the stamp of another file`);
+    }
+    if (!isPassedOn && !server.disk.hasBody(record.sha256)) {
+      fail("reads", `${server.name} answered GET "${item}" with 200, but does not have its body`);
+    }
   }
 }
 
@@ -506,10 +470,6 @@ function isCurrent({ id, incarnation, status }: Member, { disk, process }: Serve
   return process?.members.some((own) =>
     own.id === disk.id && own.id === id && own.incarnation === incarnation && own.status === status
   ) === true;
-}
-
-function nameOf({ creator, boot, sequence }: CircleName): string {
-  return `${creator} ${boot} ${sequence}`;
 }
 
 function isSameRecord(a: FileRecord, b: FileRecord): boolean {

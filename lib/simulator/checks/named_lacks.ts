@@ -19,7 +19,7 @@ import { pageTimeoutMs } from "../../ring/repair/pull.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import type { Effect, Input } from "../../ring/step.ts";
 import type { Disk } from "../disk.ts";
-import { assertCheck } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { Process } from "../process.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
@@ -70,25 +70,10 @@ interface Account {
 export class NamedLacks {
   readonly #world: World;
   readonly #accounts = new Map<Disk, Account>();
-  /** The private records of each write that a server has tried to store. */
-  readonly #writes = new Map<Stamp, readonly FileRecord[]>();
   readonly #acknowledgedAt = new Map<Stamp, number>();
-  /** The greatest stamp among these writes for each name, and the greatest one of a deletion. */
-  readonly #newest = new Map<string, Stamp>();
-  readonly #deletions = new Map<string, Stamp>();
 
   constructor(world: World) {
     this.#world = world;
-  }
-
-  /** Handles a record that a server is about to store. */
-  handleStore(write: FileRecord): void {
-    const records = this.#world.checks.changes.recordsIn(write).filter((record) => this.#isPrivate(record));
-    if (write.name === changeName || !this.#writes.has(write.stamp)) this.#writes.set(write.stamp, records);
-    for (const { name, stamp, deleted } of records) {
-      if (stamp > (this.#newest.get(name) ?? "")) this.#newest.set(name, stamp);
-      if (deleted && stamp > (this.#deletions.get(name) ?? "")) this.#deletions.set(name, stamp);
-    }
   }
 
   /** A disk has lost its log of private due records. */
@@ -139,7 +124,7 @@ export class NamedLacks {
       } else if (account.list !== undefined) account.list.request = request;
     }
     for (const id of account.listed.keys()) {
-      assertCheck(process.knowsNamesAt(id), "needless", () => `${name} has a whole list of ${id}, but not its names`);
+      if (!process.knowsNamesAt(id)) fail("needless", `${name} has a whole list of ${id}, but not its names`);
     }
   }
 
@@ -183,11 +168,9 @@ export class NamedLacks {
     if (!isWhole || !this.#hasSite(process)) return;
     account.listed.set(source, process);
     for (const record of records.filter((record) => this.#isPrivate(record))) this.#note(account, record);
-    assertCheck(
-      list.isWaiting === true || !account.start?.live.includes(source) || process.completeness?.awaited === undefined,
-      "needless",
-      () => `A server has the list of ${source}, for which it has waited, but goes on waiting`,
-    );
+    if (!list.isWaiting && account.start?.live.includes(source) && process.completeness?.awaited !== undefined) {
+      fail("needless", `A server has the list of ${source}, for which it has waited, but goes on waiting`);
+    }
   }
 
   /** A list of all files counts only after the list of the site. */
@@ -207,9 +190,10 @@ export class NamedLacks {
     if (ask.type === "GET") return this.#handleRead(server, answering);
     if (status >= 300) return;
     this.#acknowledgedAt.set(stamp, this.#world.now);
-    const live = new Set(process.members.filter(isLive).map(({ id }) => id));
-    for (const { disk } of this.#world.servers.filter(({ disk }) => live.has(disk.id))) {
-      for (const record of this.#writes.get(stamp) ?? []) this.#note(this.#accountOf(disk), record);
+    const { servers, checks: { attempts } } = this.#world;
+    const records = attempts.recordsOf(stamp).filter((record) => this.#isPrivate(record));
+    for (const { disk } of servers.filter(({ disk }) => process.liveIds.has(disk.id))) {
+      for (const record of records) this.#note(this.#accountOf(disk), record);
     }
   }
 
@@ -217,23 +201,20 @@ export class NamedLacks {
     const { ask: { item }, askedAt, answer: { status, stamp = "" }, knew, process } = answering;
     const { disk, name } = server;
     if (!this.#isPrivate({ name: item })) return;
+    const { attempts } = this.#world.checks;
     const isAlone = knew.live.size === 1 && process.isAlive;
     if (isAlone) this.#assertWhole(server, process);
-    assertCheck(
-      !isAlone || status !== 503 || knew.stamp === undefined || knew.stamp !== this.#newest.get(item),
-      "needless",
-      () => `${name} is alone and has the newest "${item}", but answered 503`,
-    );
+    if (isAlone && status === 503 && knew.stamp === attempts.newestOf(item)) {
+      fail("needless", `${name} is alone and has the newest "${item}", but answered 503`);
+    }
     const { record, at = Infinity } = this.#accountOf(disk).known.get(item) ?? {};
     if (record === undefined || at >= askedAt) return;
     if (isAlone && record.stamp > (knew.stamp ?? "")) {
       this.#world.statistics.countSituation("a lone server is asked for a private file that it lacks");
     }
-    assertCheck(
-      status === 200 ? stamp >= record.stamp : status !== 404 || (this.#deletions.get(item) ?? "") >= record.stamp,
-      "replaced",
-      () => `${name} answered GET "${item}" with ${status} ${stamp}, after it had heard of ${record.stamp}`,
-    );
+    if (status === 200 ? stamp < record.stamp : status === 404 && attempts.lastDeletionOf(item) < record.stamp) {
+      fail("replaced", `${name} answered GET "${item}" with ${status} ${stamp}, after it had heard of ${record.stamp}`);
+    }
   }
 
   /** Checks a lone server that would list its folders, as it counts files of no member without their names. */
@@ -241,11 +222,9 @@ export class NamedLacks {
     const { onlyAt: holders = [], awaited = [] } = process.completeness ?? {};
     const { live = [], hasList = true } = this.#accountOf(disk).start ?? {};
     const unmet = process.members.find(({ id, status }) => live.includes(id) && status !== "forgotten");
-    assertCheck(
-      hasList || unmet === undefined || awaited.length > 0,
-      "partial",
-      () => `${name} has started alone, and lists its folders without the files of ${unmet?.id}`,
-    );
+    if (!hasList && unmet !== undefined && awaited.length === 0) {
+      fail("partial", `${name} has started alone, and lists its folders without the files of ${unmet.id}`);
+    }
     if (!holders.every(({ id }) => process.knowsNamesAt(id))) return;
     const isLacking = ({ name, stamp }: FileRecord) => stamp > (disk.look(name)?.stamp ?? "");
     for (const [id, { list, records }] of this.#accountOf(disk).met) {
@@ -254,11 +233,7 @@ export class NamedLacks {
         list.records.some((record) => this.#isPrivate(record) && record.size > 0 && isLacking(record));
       if (!isRemembered || !process.knowsNamesAt(id)) continue;
       const unknown = records.find((record) => isLacking(record) && !process.hasDue(record));
-      assertCheck(
-        unknown === undefined,
-        "partial",
-        () => `${name} lists its folders without "${unknown?.name}" of ${id}`,
-      );
+      if (unknown !== undefined) fail("partial", `${name} lists its folders without "${unknown.name}" of ${id}`);
     }
   }
 

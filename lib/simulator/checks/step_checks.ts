@@ -3,7 +3,7 @@
  * there may not be too many of them (`bounded`).
  */
 import type { Effect } from "../../ring/step.ts";
-import { assertCheck, SimulationFailure } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { World } from "../world.ts";
 
 /**
@@ -32,10 +32,7 @@ function seal(value: unknown, key: string): void {
       Object.freeze(value);
       return;
   }
-  throw new SimulationFailure(
-    "sealed",
-    `The core returned a value that does not fit into JSON: ${key} is ${String(value)}`,
-  );
+  fail("sealed", `The core returned a value that does not fit into JSON: ${key} is ${String(value)}`);
 }
 
 function isPlain(value: object): boolean {
@@ -65,21 +62,13 @@ export class Bounds {
     const { now } = this.#world;
     this.#stepsAtOnce = this.#lastStepAt === now ? this.#stepsAtOnce + 1 : 1;
     this.#lastStepAt = now;
-    assertCheck(
-      this.#stepsAtOnce <= stepsAtOnceMax,
-      "bounded",
-      () => `${this.#name} took ${stepsAtOnceMax} steps at one moment`,
-    );
+    if (this.#stepsAtOnce > stepsAtOnceMax) fail("bounded", `${this.#name} took ${stepsAtOnceMax} steps at one moment`);
   }
 
   /** Counts the effects that will be answered. */
   countEffects(effects: readonly Effect[]): void {
     for (const effect of effects) if ("token" in effect) this.#unanswered++;
-    assertCheck(
-      this.#unanswered <= unansweredMax,
-      "bounded",
-      () => `${this.#name} waits for ${this.#unanswered} effects`,
-    );
+    if (this.#unanswered > unansweredMax) fail("bounded", `${this.#name} waits for ${this.#unanswered} effects`);
   }
 
   countAnswer(): void {

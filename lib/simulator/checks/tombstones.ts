@@ -10,7 +10,7 @@ import type { SavedRing } from "../../ring/step.ts";
 import type { Disk } from "../disk.ts";
 import { isListed } from "../changing_clients.ts";
 import { isContested } from "../conditional_clients.ts";
-import { assertCheck } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { Process } from "../process.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
@@ -54,11 +54,9 @@ export class Tombstones {
     const position = this.#positions.get(disk);
     this.#positions.delete(disk);
     const isEntering = position?.at === this.#world.now && members.some(({ id }) => id === disk.id);
-    assertCheck(
-      !isEntering || stampCeiling >= position.stamp,
-      "stamps",
-      () => `${name} has joined, but may make stamps below ${position?.stamp}`,
-    );
+    if (isEntering && stampCeiling < position.stamp) {
+      fail("stamps", `${name} has joined, but may make stamps below ${position.stamp}`);
+    }
   }
 
   /** Handles a record that a server is about to store, and may have just made. */
@@ -85,13 +83,13 @@ export class Tombstones {
 
   /** Checks a stored record: it may not be a deleted file whose tombstone was dropped. */
   assertNotBack({ name: server }: Server, record: FileRecord): void {
-    assertCheck(
-      record.deleted === true || !this.wasDropped(record),
-      "deleted",
-      () =>
+    if (record.deleted !== true && this.wasDropped(record)) {
+      fail(
+        "deleted",
         `The deleted file "${record.name}" is back: ${server} has stored it again, as no tombstone ` +
-        `was left to prevent it`,
-    );
+          `was left to prevent it`,
+      );
+    }
   }
 
   /** Notes a dropped tombstone: from now on the deleted file may not come back. */
@@ -115,13 +113,10 @@ export class Tombstones {
     const without = this.#world.allDisks.find((disk) =>
       others.has(disk.id) && !disk.wasDamaged && !history.holds(disk, tombstone)
     );
-    assertCheck(
-      without === undefined,
-      "deleted",
-      () =>
-        `${name} dropped the tombstone of "${tombstone.name}" when ` +
-        `${this.#world.trace.nameOf(without?.id ?? "")} did not have it`,
-    );
+    if (without !== undefined) {
+      const other = this.#world.trace.nameOf(without.id);
+      fail("deleted", `${name} dropped the tombstone of "${tombstone.name}" when ${other} did not have it`);
+    }
   }
 
   /** Checks that no older write of a member can still arrive. */
@@ -134,10 +129,11 @@ export class Tombstones {
       // name.
       !isContested(record.name) && !isListed(record.name)
     );
-    assertCheck(
-      older === undefined,
-      "deleted",
-      () => `${name} dropped tombstones up to ${upTo} when a write to "${older?.record.name}" ` + `was not answered`,
-    );
+    if (older !== undefined) {
+      fail(
+        "deleted",
+        `${name} dropped tombstones up to ${upTo} when a write to "${older.record.name}" ` + `was not answered`,
+      );
+    }
   }
 }

@@ -9,10 +9,11 @@
  */
 import { isLive, type Member } from "../../ring/membership/member.ts";
 import type { Circle, Forward, Update } from "../../ring/message.ts";
-import { assertCheck } from "../failure.ts";
+import { fail } from "../failure.ts";
 import type { Process } from "../process.ts";
 import type { Server } from "../server.ts";
 import type { World } from "../world.ts";
+import { nameOf } from "./coverage.ts";
 import { isGood } from "./deadline.ts";
 
 /** How often one attempt of a circle may be sent from one server to another. */
@@ -45,19 +46,18 @@ export class Circulation {
     this.#assertAllTried(server, message);
   }
 
-  #count({ creator, boot, sequence, attempt }: Circle): void {
-    const key = `${creator} ${boot} ${sequence}`;
+  #count(circle: Circle): void {
+    const { creator, sequence, attempt } = circle;
+    const key = nameOf(circle);
     const count = this.#counts.get(key) ?? { sends: 0, attempt };
     if (attempt > count.attempt) this.#world.statistics.countSituation("a circle is sent again");
     count.sends++;
     count.attempt = Math.max(count.attempt, attempt);
     this.#counts.set(key, count);
     const most = (count.attempt + 1) * this.#sendsMax();
-    assertCheck(
-      count.sends <= most,
-      "circles",
-      () => `Circle ${this.#world.trace.nameOf(creator)}/${sequence} took more than ${most} messages`,
-    );
+    if (count.sends > most) {
+      fail("circles", `Circle ${this.#world.trace.nameOf(creator)}/${sequence} took more than ${most} messages`);
+    }
   }
 
   /** How many messages one attempt of a circle may take; a hop that times out sends it two ways. */
@@ -81,13 +81,10 @@ export class Circulation {
       const [first, ...more] = skips.filter((skip) => skip.id === id);
       return id !== disk.id && first !== undefined && more.length === 0 && first.by !== disk.id;
     });
-    assertCheck(
-      untried === undefined,
-      "circles",
-      () =>
-        `${name} returns a circle, but has not tried ` +
-        `${this.#world.trace.nameOf(untried?.id ?? "")}, which only one other server has skipped`,
-    );
+    if (untried !== undefined) {
+      const other = this.#world.trace.nameOf(untried.id);
+      fail("circles", `${name} returns a circle, but has not tried ${other}, which only one other server has skipped`);
+    }
   }
 }
 
@@ -127,11 +124,9 @@ export class LinkChecks {
     const suspected = members.find(({ id, status }) =>
       status === "dead" && servers.some(({ disk, running, lives }) => disk.id === id && running && lives === 1)
     );
-    assertCheck(
-      suspected === undefined,
-      "suspicion",
-      () => `${name} lists ${trace.nameOf(suspected?.id ?? "")} as ${suspected?.status}`,
-    );
+    if (suspected !== undefined) {
+      fail("suspicion", `${name} lists ${trace.nameOf(suspected.id)} as ${suspected.status}`);
+    }
   }
 
   /** Checks the number of bytes that have been sent. */
@@ -141,10 +136,8 @@ export class LinkChecks {
     if (!isCalm) return;
     const messages = this.#requests * requestBytes + now * idleBytesPerMs + joinBytes;
     const needed = this.#bodies + messages * servers.length;
-    assertCheck(
-      this.#sent <= needed * excessMax,
-      "bytes",
-      () => `Servers have sent ${this.#sent} bytes, but only ${Math.round(needed)} were necessary`,
-    );
+    if (this.#sent > needed * excessMax) {
+      fail("bytes", `Servers have sent ${this.#sent} bytes, but only ${Math.round(needed)} were necessary`);
+    }
   }
 }

@@ -78,7 +78,7 @@ function restart({ world, random, until }: FaultContext, server: Server): void {
   let previous = random.chance(0.4) ? random.pick(world.established)?.address : undefined;
   const address = moves ? newAddress(world, { random, server }) : server.address;
   if (previous === undefined && isLost(world, { server, address })) {
-    previous = random.pick(world.servers.filter(({ isUp }) => isUp))?.address;
+    previous = random.pick(world.upServers)?.address;
   }
   if (moves) world.statistics.countSituation("a server returns at a new address");
   else world.statistics.countSituation("a server returns at its old address");
@@ -92,9 +92,7 @@ function restart({ world, random, until }: FaultContext, server: Server): void {
 function isLost(world: World, { server, address }: { server: Server; address: Address }): boolean {
   const knows = (one: Server, other: Server, at: Address) =>
     findsAt(one.disk.load().members, { id: other.disk.id, address: at });
-  return world.servers.filter(({ isUp }) => isUp).every((other) =>
-    !knows(server, other, other.address) && !knows(other, server, address)
-  );
+  return world.upServers.every((other) => !knows(server, other, other.address) && !knows(other, server, address));
 }
 
 /**

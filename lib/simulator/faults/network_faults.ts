@@ -66,7 +66,7 @@ function cut(
   { lengthMs = cutMs, onHeal = () => {} }: { lengthMs?: typeof cutMs; onHeal?: (context: FaultContext) => void } = {},
 ): boolean {
   const { world, random } = context;
-  const servers = random.shuffle(world.servers.filter(({ isUp }) => isUp));
+  const servers = random.shuffle(world.upServers);
   // A server keeps its host, even if it moves to another port.
   const pairs = choose(context, servers).map(([a, b]) => [a.address, b.address] as const);
   if (pairs.length === 0 || world.established.length === 0) return false;

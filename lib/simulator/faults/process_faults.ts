@@ -133,7 +133,7 @@ function killDeleting(context: FaultContext): boolean {
 /** Kills all servers at once; all of them return. */
 function cutPower(context: FaultContext): boolean {
   const { world } = context;
-  const victims = world.servers.filter(({ isUp }) => isUp);
+  const victims = world.upServers;
   if (world.established.length === 0) return false;
   world.disturb({ harms: true });
   for (const victim of victims) victim.process?.kill();

@@ -122,13 +122,10 @@ interface StreamOptions extends LinksOptions {
   readonly delayMs: () => number;
 }
 
-interface SendOptions {
-  /** Called when the data has left, with the virtual time at which it will arrive. */
-  readonly onLeave?: (arrivesAt: number) => void;
-}
-
-interface Piece extends SendOptions {
+interface Piece {
   readonly bytes: number;
+  /** Called when the data has left, with the virtual time at which it will arrive. */
+  readonly onLeave: ((arrivesAt: number) => void) | undefined;
   readonly onArrival: () => void;
 }
 
@@ -155,9 +152,9 @@ export class Stream {
   }
 
   /** Sends data; `onArrival` is called when it arrives, unless the stream was closed. */
-  send(bytes: number, onArrival: () => void, { onLeave }: SendOptions = {}): void {
+  send(bytes: number, onArrival: () => void, onLeave?: Piece["onLeave"]): void {
     if (this.#state === "closed") return;
-    const piece = { bytes, onArrival, ...(onLeave && { onLeave }) };
+    const piece = { bytes, onArrival, onLeave };
     this.#pieces.push(piece);
     this.#bytesWaiting += bytes;
     if (this.#state === "open") this.#transmit(piece);
@@ -221,10 +218,8 @@ export class Stream {
   }
 }
 
-export interface FairQueueOptions {
+export interface FairQueueOptions extends Pick<LinksOptions, "now" | "schedule"> {
   readonly bytesPerMs: number;
-  readonly now: () => number;
-  readonly schedule: (delayMs: number, run: () => void) => void;
 }
 
 interface QueuedBytes {

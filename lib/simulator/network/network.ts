@@ -160,19 +160,10 @@ export class Network {
     this.#now = now;
     this.#options = options;
     this.#quality = options.quality;
-    if (options.quality.hasLinks) this.links = this.#createLinks();
-  }
-
-  #createLinks(): Links {
-    const { random, schedule, quality, onSent = () => {} } = this.#options;
-    return new Links({
-      random: random.fork("links"),
-      now: this.#now,
-      schedule,
-      isCut: (from, to) => this.#isCut(from, to),
-      resends: quality.resends,
-      onSent,
-    });
+    const { random, schedule, quality: { hasLinks, resends }, onSent = () => {} } = options;
+    if (hasLinks) {
+      this.links = new Links({ random: random.fork("links"), now, schedule, isCut: this.isCutFrom, resends, onSent });
+    }
   }
 
   /** Ends all faults: from now on no message is lost, repeated or slow. */
@@ -206,9 +197,8 @@ export class Network {
   }
 
   /** Whether messages from the first host do not reach the second. */
-  isCutFrom(from: Address, to: Address): boolean {
-    return this.#isCut(from, to);
-  }
+  readonly isCutFrom = (from: Address, to: Address): boolean =>
+    this.#cuts.size > 0 && this.#cuts.has(`${hostOf(from)} ${hostOf(to)}`);
 
   /** How long no link has been cut, in milliseconds. */
   get uncutMs(): number {
@@ -277,7 +267,7 @@ export class Network {
       this.noteBreak();
       return "silence";
     }
-    if (this.#isCut(from, to) || this.#isCut(to, from)) return "silence";
+    if (this.isCutFrom(from, to) || this.isCutFrom(to, from)) return "silence";
     const firewall = this.#closedPorts.get(to);
     if (firewall !== undefined) return firewall === "drops" ? "silence" : "refused";
     return this.#listeners.get(to) ?? "refused";
@@ -292,8 +282,7 @@ export class Network {
   }
 
   get #surroundings(): Surroundings {
-    const isCut = (from: Address, to: Address) => this.#isCut(from, to);
-    return { now: this.#now(), stations: [...this.#listeners.values()], isCut };
+    return { now: this.#now(), stations: [...this.#listeners.values()], isCut: this.isCutFrom };
   }
 
   /** A delay of one message, in milliseconds. */
@@ -409,9 +398,7 @@ export class Network {
     });
     const bytes = bytesOf(message);
     if (stream.bytesWaiting + bytes > sendQueueBytesMax) return this.#close(connection, "closed");
-    stream.send(bytes, () => this.#hand(way, message), {
-      onLeave: (arrivesAt) => this.#tellTravel(way, message, arrivesAt),
-    });
+    stream.send(bytes, () => this.#hand(way, message), (arrivesAt) => this.#tellTravel(way, message, arrivesAt));
   }
 
   #tellTravel({ from, to }: Way, message: MemberMessage, arrivesAt: number): void {
@@ -426,7 +413,7 @@ export class Network {
 
   #isLost({ connection: { address, route }, from, to }: Way): boolean {
     if (this.#options.random.chance(this.#quality.lossChance) || this.#closedPorts.has(address)) return true;
-    if (route === undefined) return this.#isCut(from.address, to.endpoint.address);
+    if (route === undefined) return this.isCutFrom(from.address, to.endpoint.address);
     const isLost = route.loses(from, to.endpoint);
     if (isLost) this.noteBreak();
     return isLost;
@@ -507,10 +494,6 @@ export class Network {
     sockets.links.delete(near.link);
     if (sockets.outgoing.get(key) === connection) sockets.outgoing.delete(key);
     return true;
-  }
-
-  #isCut(from: Address, to: Address): boolean {
-    return this.#cuts.size > 0 && this.#cuts.has(`${hostOf(from)} ${hostOf(to)}`);
   }
 }
 

@@ -5,7 +5,7 @@
 import type { FileRequest } from "../../ring/step.ts";
 import { expectDetours, expectGone, expectMerged } from "../../simulator/checks/deadline.ts";
 import { assertSettled } from "../../simulator/checks/final_checks.ts";
-import { sha256 } from "../../simulator/disk.ts";
+import { fileOf } from "../../simulator/disk.ts";
 import { killNoticeMsMax, leaveMsMax, pauseNoticeMsMax } from "../../simulator/faults/process_faults.ts";
 import type { Server } from "../../simulator/server.ts";
 import type { World } from "../../simulator/world.ts";
@@ -201,7 +201,5 @@ function ask(
 function requestOf(type: "put" | "get" | "delete", item: string, text: string): FileRequest {
   if (type === "get") return { type: "GET", item };
   if (type === "delete") return { type: "DELETE", item };
-  const body = new TextEncoder().encode(text);
-  const contentType = "text/html";
-  return { type: "PUT", item, sha256: sha256(body), size: body.length, contentType, body };
+  return { type: "PUT", item, ...fileOf(text), contentType: "text/html" };
 }

@@ -10,7 +10,6 @@ import { epochMs, type Server } from "../../simulator/server.ts";
 import type { Core } from "../../simulator/process.ts";
 import { SimulationFailure } from "../../simulator/failure.ts";
 import type { NetworkQuality, Travel } from "../../simulator/network/network.ts";
-import { optionsOf } from "../../simulator/seed_kinds.ts";
 import { begin, finish, prepare } from "../../simulator/simulation.ts";
 import { Trace } from "../../simulator/trace.ts";
 import { World } from "../../simulator/world.ts";
@@ -77,7 +76,7 @@ export class Run {
     this.watcher = new Watcher(() => this.world, { tellsReads: subject.type === "ring" });
     if (subject.type === "seed") {
       const { kind, faults } = subject;
-      const stage = prepare(seed, { ...optionsOf(kind), createCore, onTravel, ...(faults && { faults }) });
+      const stage = prepare(seed, { kind, createCore, onTravel, ...(faults && { faults }) });
       this.world = stage.world;
       this.#beganAt = 0;
       this.#endsAt = this.#try(() => begin(stage)) ?? 0;

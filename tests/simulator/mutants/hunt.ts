@@ -2,7 +2,6 @@
  * A process that plants a mutant, and simulates seeds until one fails. Arguments: the name of the mutant, and the
  * seeds. Prints the failure as one line of JSON, or nothing.
  */
-import { optionsOf } from "../../../lib/simulator/seed_kinds.ts";
 import { patchModule } from "../../tools/planted_bugs/patch_module.ts";
 import { applyMutant } from "./mutant.ts";
 import { mutants } from "./mutants.ts";
@@ -22,7 +21,7 @@ patchModule(mutant.file, (text) => applyMutant(mutant, text));
 // A static import would load the core before it is patched.
 const { simulate } = await import("../../../lib/simulator/simulation.ts");
 for (const seed of seeds.map(Number)) {
-  const { failure } = simulate(seed, { ...optionsOf(mutant.kind ?? "plain"), isTraced: false });
+  const { failure } = simulate(seed, { kind: mutant.kind ?? "plain", isTraced: false });
   if (failure === undefined) continue;
   console.log(JSON.stringify({ seed, check: failure.check } satisfies FailedSeed));
   break;

@@ -43,8 +43,8 @@ Deno.test({
       for await (const { name } of Deno.readDir(new URL(folder, simulator))) {
         if (!name.endsWith(".ts")) continue;
         const text = await Deno.readTextFile(new URL(folder + name, simulator));
-        const calls = text.matchAll(/assertCheck\([^"]*?,\s*"(\w+)",\s*\(\)|Failure\(\s*"(\w+)"/g);
-        for (const [, check, thrown = ""] of calls) names.add(check ?? thrown);
+        const calls = text.matchAll(/(?:\bfail|Failure)\(\s*"(\w+)"/g);
+        for (const [, check = ""] of calls) names.add(check);
       }
     }
     assert(names.size > 15, [...names].join());

@@ -3,7 +3,6 @@
  * fails. A find counts only if it holds without the bug.
  */
 import { fileURLToPath } from "node:url";
-import { optionsOf } from "../../../lib/simulator/seed_kinds.ts";
 import { simulate } from "../../../lib/simulator/simulation.ts";
 import { dueFileBugs } from "../../histories/due/planted_bugs.ts";
 import { dueBugs } from "../../histories/due_bugs.ts";
@@ -108,7 +107,7 @@ export async function huntInSimulator(mutant: Mutant, { stored, seeds = 2000 }: 
   if (!success) throw new Error(`Cannot simulate with the mutant "${name}"`);
   if (stdout.length === 0) return undefined;
   const { seed, check }: FailedSeed = JSON.parse(new TextDecoder().decode(stdout));
-  if (simulate(seed, { ...optionsOf(kind), isTraced: false }).failure) {
+  if (simulate(seed, { kind, isTraced: false }).failure) {
     throw new Error(`The ${kind} seed ${seed} fails without a mutant`);
   }
   return { find: seed, check };
