@@ -14,7 +14,14 @@ import { writerMark } from "./story.ts";
 const lengthBytes = 4;
 
 /** Actions whose buttons replace each other. */
-const pairs: Partial<Record<Action["type"], string>> = { start: "kill", go: "stop", empty: "fill" };
+const pairs: Partial<Record<Action["type"], string>> = {
+  kill: "life",
+  start: "life",
+  stop: "freeze",
+  go: "freeze",
+  fill: "disk",
+  empty: "disk",
+};
 
 /** How many files of a server are listed. */
 const filesMax = 12;
