@@ -41,7 +41,7 @@ export const sharedQuota: StepKind<SharedQuota> = {
         await ring.startNewcomer({ bytesMax: quotaFiles * fileBytes });
         if (hasHome) await ring.startNewcomer();
         await ring.settle();
-        const owner = new Owner(ring, { actor, folder: `quota${id}` });
+        const owner = new Owner(ring, { actor, folder: `quota${id}`, evictionMs: setup.hasSmallBounds ? 5000 : 300 });
         for (const [index, event] of (["deploy", ...events] as const).entries()) await owner.play(event, index);
         actor.server.crashes.push(...ring.servers.flatMap(({ crashes }) => crashes));
         return { isOk: true, text: "", quotaFaults: owner.faults };
@@ -54,12 +54,16 @@ class Owner {
   readonly faults: string[] = [];
   readonly #hashes: string[] = [];
 
-  constructor(readonly ring: Ring, readonly options: { readonly actor: Actor; readonly folder: string }) {}
+  /** `evictionMs` is the time in which older versions have to give way. Small bounds drop two in each step. */
+  constructor(
+    readonly ring: Ring,
+    readonly options: { readonly actor: Actor; readonly folder: string; readonly evictionMs: number },
+  ) {}
 
   async play(event: Event, turn: number): Promise<void> {
     await this.#act(event, this.ring.at(turn));
     // The files of a command without a connection stay for a minute.
-    await passTime(event === "deploy" || event === "photo" ? 300 : 65_000);
+    await passTime(event === "deploy" || event === "photo" ? this.options.evictionMs : 65_000);
     const held = this.#hashes.filter((sha256) => this.ring.at(0).store.hasBody(sha256)).length;
     if (held > 1.1 * quotaFiles) this.faults.push(`after ${event}, a quota of ${quotaFiles} files holds ${held}`);
   }
