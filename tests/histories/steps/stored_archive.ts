@@ -1,12 +1,15 @@
-/** A step in which a folder with secrets is uploaded to a new ring, and then moved or copied into its site. */
+/** A step in which a folder with secrets is uploaded to a new ring, and then shared, or moved or copied into its site. */
 import { dirname } from "node:path";
 import type { Actor } from "../actor.ts";
+import { cookiesIn } from "../http_connection.ts";
+import { visitors } from "../people.ts";
 import { Ring, type Server } from "../servers.ts";
 import type { StepKind } from "./step.ts";
 
-const secrets = [".env", "keys/pass.kdbx"];
+const privateKey = `-----BEGIN PRIVATE KEY-----\n${"A".repeat(64)}\n-----END PRIVATE KEY-----\n`;
+const secrets = [".env", "keys/pass.kdbx", "id_rsa"];
 const repository = ".git/HEAD";
-const paths = ["letter.txt", "node_modules/a.js", ...secrets, repository];
+const allPaths = ["letter.txt", "node_modules/a.js", ...secrets, repository];
 
 /** The destinations, by who can read them. */
 const folders = { nobody: "Archive/", guests: "Album/old/", visitors: "www/old/" };
@@ -16,6 +19,8 @@ interface StoredArchive {
   readonly readers: keyof typeof folders;
   /** How a private folder gets into the site afterwards. */
   readonly next: "move" | "MOVE" | "COPY";
+  /** Whether it lacks a private key, with which no move succeeds. */
+  readonly lacksKey?: boolean;
 }
 
 /** The ring of the history stays as it is. */
@@ -25,6 +30,7 @@ export const storedArchive: StepKind<StoredArchive> = {
     command: dice.pick(["put", "sync"] as const),
     readers: dice.pick(["nobody", "nobody", "guests", "visitors"] as const),
     next: dice.pick(["move", "MOVE", "COPY"] as const),
+    lacksKey: dice.chance(0.5),
   }),
   plan: (step, { actor, setup }) =>
     setup.hasBreaks ? undefined : {
@@ -42,12 +48,13 @@ export const storedArchive: StepKind<StoredArchive> = {
 
 async function* play(
   owner: Actor,
-  { command, readers, next, local }: StoredArchive & { readonly local: string },
+  { command, readers, next, lacksKey, local }: StoredArchive & { readonly local: string },
 ): AsyncGenerator<string> {
   const [{ server }, folder] = [owner, folders[readers]];
+  const paths = allPaths.filter((path) => !lacksKey || path !== "id_rsa");
   for (const path of paths) {
     Deno.mkdirSync(dirname(local + path), { recursive: true });
-    Deno.writeTextFileSync(local + path, path);
+    Deno.writeTextFileSync(local + path, path === "id_rsa" ? privateKey : path);
   }
   await owner.http({ method: "PUT", path: "Album/a.jpg", body: "a" });
   await owner.ring("key", "add", "guest", "--link", "--read", "Album/");
@@ -57,8 +64,10 @@ async function* play(
   }
   const { isOk } = await owner.ring(command, local, "--to", folder);
   const stored = await findStored(server, folder);
+  if (readers !== "visitors") yield* findShared(owner, folder);
   if (readers !== "nobody") {
-    for (const path of [...secrets, repository]) if (stored.includes(path)) yield `${readers} read ${folder}${path}`;
+    const unwanted = readers === "guests" ? ["id_rsa", "node_modules/a.js"] : [...secrets, repository];
+    for (const path of unwanted) if (stored.includes(path)) yield `${folder} gets ${path}, although it has ${readers}`;
     if (isOk && command === "put" && readers === "guests") yield "put succeeds, although it has left out files";
     return;
   }
@@ -70,6 +79,23 @@ async function* play(
   else await owner.http({ method: next, path: folder, fields: { destination: `/${folders.visitors}` } });
   for (const path of await findStored(server, folders.visitors)) {
     if ([...secrets, repository].includes(path)) yield `${next} has published ${path}`;
+  }
+}
+
+/** Shares a folder for a moment, and names the secrets that a guest gets. */
+async function* findShared(owner: Actor, folder: string): AsyncGenerator<string> {
+  for (const kind of ["read", "write"]) {
+    const { text } = await owner.http({
+      method: "POST",
+      path: `_ring/share?name=${kind}&folder=${folder}&kind=${kind}`,
+    });
+    const { link, name } = JSON.parse(text);
+    const cookie = cookiesIn(await owner.server.get(visitors.stranger, link));
+    for (const path of ["letter.txt", ...secrets, repository]) {
+      const { status } = await owner.server.get(visitors.stranger, folder + path, { cookie });
+      if ((status === 200) !== (path === "letter.txt")) yield `a link to ${kind} gets ${status} for ${folder}${path}`;
+    }
+    await owner.http({ method: "POST", path: `_ring/unshare?name=${name}` });
   }
 }
 
