@@ -4,6 +4,7 @@
  */
 import { inlineBytesMax } from "../../lib/ring/file_record.ts";
 import { SmallDisk } from "../storage/small_disk.ts";
+import { passTime } from "./clock.ts";
 import type { Step } from "./script.ts";
 import type { Plan, Scene } from "./steps/step.ts";
 
@@ -30,9 +31,12 @@ export function onFullDisks(plan: Plan, { step, scene }: { readonly step: Step; 
     ...plan,
     async run() {
       actor.say("# other programs fill 96 % of each disk during the next command");
-      using disks = new DisposableStack();
+      const disks = new DisposableStack();
       for (const { directory } of ring.live) disks.use(new SmallDisk(directory, disk));
-      return await plan.run();
+      const result = await Promise.try(() => plan.run()).finally(() => disks.dispose());
+      // A store uses its last measure of the disk for a second.
+      await passTime(1000);
+      return result;
     },
   };
 }
