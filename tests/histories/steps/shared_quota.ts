@@ -12,6 +12,9 @@ const fileBytes = 70_000;
 const quotaFiles = 10;
 const siteFiles = 6;
 
+/** The time in which older versions have to give way, in milliseconds. Small bounds drop two in each step. */
+const evictionMs = Deno.env.get("SMALL_BOUNDS") ? 5000 : 300;
+
 /**
  * - `deploy`: replaces all files of the site, by files with other names.
  * - `album`: `ring put` of three files. `videos` would fit only without the site, and `archive` not even then.
@@ -41,7 +44,7 @@ export const sharedQuota: StepKind<SharedQuota> = {
         await ring.startNewcomer({ bytesMax: quotaFiles * fileBytes });
         if (hasHome) await ring.startNewcomer();
         await ring.settle();
-        const owner = new Owner(ring, { actor, folder: `quota${id}`, evictionMs: setup.hasSmallBounds ? 5000 : 300 });
+        const owner = new Owner(ring, { actor, folder: `quota${id}` });
         for (const [index, event] of (["deploy", ...events] as const).entries()) await owner.play(event, index);
         actor.server.crashes.push(...ring.servers.flatMap(({ crashes }) => crashes));
         return { isOk: true, text: "", quotaFaults: owner.faults };
@@ -54,16 +57,12 @@ class Owner {
   readonly faults: string[] = [];
   readonly #hashes: string[] = [];
 
-  /** `evictionMs` is the time in which older versions have to give way. Small bounds drop two in each step. */
-  constructor(
-    readonly ring: Ring,
-    readonly options: { readonly actor: Actor; readonly folder: string; readonly evictionMs: number },
-  ) {}
+  constructor(readonly ring: Ring, readonly options: { readonly actor: Actor; readonly folder: string }) {}
 
   async play(event: Event, turn: number): Promise<void> {
     await this.#act(event, this.ring.at(turn));
     // The files of a command without a connection stay for a minute.
-    await passTime(event === "deploy" || event === "photo" ? this.options.evictionMs : 65_000);
+    await passTime(event === "deploy" || event === "photo" ? evictionMs : 65_000);
     const held = this.#hashes.filter((sha256) => this.ring.at(0).store.hasBody(sha256)).length;
     if (held > 1.1 * quotaFiles) this.faults.push(`after ${event}, a quota of ${quotaFiles} files holds ${held}`);
   }
