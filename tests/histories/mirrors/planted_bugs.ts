@@ -133,7 +133,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
   {
     name: "a mirror leaves an open database behind when its folder is renamed",
     rule: "equal",
-    file: "lib/sync/mirror/folders/renamed_folders.ts",
+    file: "lib/sync/mirror/folders/ring_moves.ts",
     find: "if (synced) deleted",
     replace: "if (synced && plan.folder.some((step) => step.name === name)) deleted",
   },
@@ -337,7 +337,7 @@ export const mirrorBugs: readonly PlantedBug[] = [
   {
     name: "a mirror guesses renamed folders only from equal contents",
     rule: "equal",
-    file: "lib/sync/mirror/folders/renamed_folders.ts",
+    file: "lib/sync/mirror/folders/ring_moves.ts",
     find: "await findLastName(deletion, parts)",
     replace: "undefined",
   },

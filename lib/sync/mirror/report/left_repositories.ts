@@ -11,7 +11,7 @@ import { ignoring } from "../../../runtime/errors.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
 import { LocalError } from "../../local_error.ts";
 import { newName, type Renaming } from "../folders/folder_identity.ts";
-import { findNewName } from "../folders/renamed_folders.ts";
+import { findNewName } from "../folders/ring_moves.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 
 /** How many reported repositories the state remembers. */
