@@ -1,6 +1,5 @@
-/** Secret places: the files and folders whose names keep a folder around them from being published. */
+/** Secret places: the files and folders whose names keep a folder around them from being published or shared. */
 import { exclusionReason } from "./excluded_names.ts";
-import { isHiddenPath } from "./guest_files.ts";
 import { foldersOf, quoteText } from "./name.ts";
 
 /** Samples for `.env`, which have no real values. */
@@ -20,6 +19,14 @@ export function findSecretPlace(name: string, folder: string): string | undefine
   });
   if (index === -1) return undefined;
   return index === parts.length - 1 ? name : `${parts.slice(0, index + 1).join("/")}/`;
+}
+
+/**
+ * Whether a path has a part that file managers hide. Phones keep deleted photos under names with a dot, and Synology
+ * keeps small copies of photos in `@eaDir`.
+ */
+export function isHiddenPath(path: string): boolean {
+  return /(?:^|\/)(?:\.|@eaDir(?:\/|$))/.test(path);
 }
 
 /** Whether the guests of a link never get a file with this path below its folder. */
