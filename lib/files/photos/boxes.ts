@@ -186,7 +186,7 @@ async function* partsOfTrack(tree: Tree, track: { readonly box: Box; readonly de
   yield* isKept ? parts.filter(({ isSamples }) => !isSamples) : [...freed(track.box), ...samples];
 }
 
-/** Whether subtitles have no position. Drones and cameras in cars write theirs as a fraction, or with degrees. */
+/** Whether subtitles are free of GPS coordinates. Drones and dashcams write them as decimals, or in degrees. */
 async function areWords({ file }: Tree, samples: readonly Part[]): Promise<boolean> {
   if (samples.reduce((sum, { start, end }) => sum + end - start, 0) > boxBytesMax) return false;
   for (const { start, end } of samples) {
