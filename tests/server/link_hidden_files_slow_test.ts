@@ -86,3 +86,19 @@ testWithNet(
     assertEquals((await home.do("GET Trip/day/.env")).text, "Trip/day/.env");
   },
 );
+
+testWithNet("a guest who may write gets no older version of a private key that is deleted or replaced", async () => {
+  await using home = await Home.start(["Trip/a.txt"]);
+  await home.do("POST _ring/access?folder=/&acl=private");
+  const guest = await home.share("folder=Trip/&kind=write");
+  for (const end of ["DELETE Trip/deleted", "PUT Trip/replaced"]) {
+    const name = end.split(" ")[1];
+    await home.do(`PUT ${name}`, { body: privateKey });
+    const { versions: [{ stamp }] } = await home.json(`GET _ring/versions.json?name=${name}`);
+    await home.do(end);
+    const origin = new URL(home.ring.server().web ?? "").origin;
+    const restore = `POST _ring/restore?name=${name}&stamp=${stamp}`;
+    assertEquals((await home.send(restore, { ...guest, origin, "sec-fetch-site": "same-origin" })).status, 404);
+    assertEquals((await home.send(`GET _ring/versions.json?name=${name}`, guest)).text.includes(stamp), false);
+  }
+});

@@ -27,6 +27,7 @@ export function versionsFor(
   const hasLasted = (version: FileRecord) =>
     past === undefined ? records.length < thinnedTo : (past.endOf(version) ?? 0) >= stampMillis(from);
   return records.filter((record, index) => {
+    if (key.hidesContent(record)) return false;
     if (record.stamp >= from || (index === 0 && !record.deleted)) return true;
     return !record.deleted && (records[index - 1]?.stamp ?? "") > from && hasLasted(record);
   }).map((record) => !key.isLink || factOf(record, "by") === key.name ? record : withoutAuthor(record));
