@@ -1,7 +1,11 @@
 /** Files that file managers hide, in the folder of a link. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
+import { startServer } from "../../lib/server/server.ts";
+import { eventually } from "../support/eventually.ts";
 import { testWithNet } from "../support/permission.ts";
+import { mountFolder, openStore } from "./buckets/mounted_ring.ts";
 import { Home } from "./link_home.ts";
+import { ip } from "./ring.ts";
 
 const hidden = [
   "Trip/.trashed-1-bin.jpg",
@@ -101,4 +105,37 @@ testWithNet("a guest who may write gets no older version of a private key that i
     assertEquals((await home.send(restore, { ...guest, origin, "sec-fetch-site": "same-origin" })).status, 404);
     assertEquals((await home.send(`GET _ring/versions.json?name=${name}`, guest)).text.includes(stamp), false);
   }
+});
+
+testWithNet("a link shows no private key that is in a bucket", async () => {
+  await using store = await openStore();
+  await using home = await Home.start([]);
+  await home.do("POST _ring/access?folder=/&acl=private");
+  await home.ask((client) => mountFolder({ client, store }, { folder: "films/", prefix: "", secret: home.secret }));
+  await home.do("PUT films/id", { body: privateKey });
+  await home.do("PUT films/letter.txt", { body: "Dear Oma" });
+  const guest = await home.share("folder=films/&kind=read");
+  const { link } = JSON.parse((await home.send("POST _ring/photo-link?file=films/id", guest)).text);
+  assertEquals((await home.send(`GET films/id?${link.split("?")[1]}&visit=1`)).status, 403);
+  for (const fields of [{ range: "bytes=-70" }, { range: "bytes=28-91" }, {}]) {
+    assertEquals((await home.send("GET films/id", { ...guest, ...fields })).status, 403);
+  }
+  assertEquals((await home.send("GET films/letter.txt", { ...guest, range: "bytes=5-" })).text, "Oma");
+  // The server knows the key by now, so it leaves it out of lists and archives.
+  const { status, text } = await home.send("GET _ring/zip?name=films/", guest);
+  assertEquals([status, text.includes("Dear Oma"), text.includes("PRIVATE KEY")], [200, true, false]);
+  assertEquals((await home.send("GET films/id", await home.share("file=films/id&kind=read"))).text, privateKey);
+});
+
+testWithNet("a link shows no private key at a server that has no space for it", async () => {
+  await using home = await Home.start([]);
+  const { ring, secret } = home;
+  await home.do("POST _ring/access?folder=/&acl=private");
+  await home.do("PUT Trip/letter.txt", { body: "Dear Oma" });
+  const guest = await home.share("folder=Trip/&kind=read");
+  await home.do("PUT Trip/id", { body: privateKey.padEnd(16_000) });
+  const options = { ip, port: 0, secret, web: { ip, port: 0 }, previous: ring.server().address, bytesMax: 10_000 };
+  ring.servers.push(await startServer(options));
+  await eventually(async () => (await home.send("GET Trip/letter.txt", guest)).text === "Dear Oma");
+  assertEquals((await home.send("GET Trip/id", guest)).status, 403);
 });
