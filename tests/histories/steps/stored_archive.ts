@@ -1,12 +1,14 @@
 /** A step in which a folder with secrets is uploaded to a new ring, and then shared, or moved or copied into its site. */
 import { dirname } from "node:path";
 import type { Actor } from "../actor.ts";
+import { waitUntil } from "../clock.ts";
 import { cookiesIn } from "../http_connection.ts";
 import { visitors } from "../people.ts";
 import { Ring, type Server } from "../servers.ts";
 import type { StepKind } from "./step.ts";
 
 const privateKey = `-----BEGIN PRIVATE KEY-----\n${"A".repeat(64)}\n-----END PRIVATE KEY-----\n`;
+const keyBytes = 16_000;
 const secrets = [".env", "keys/pass.kdbx", "id_rsa"];
 const repository = ".git/HEAD";
 const allPaths = ["letter.txt", "node_modules/a.js", ...secrets, repository];
@@ -39,7 +41,7 @@ export const storedArchive: StepKind<StoredArchive> = {
         await using ring = await Ring.start({ servers: 1, site: "www/" });
         const server = ring.at(0);
         const owner = actor.with({ server, person: server.owner });
-        const wrongExclusions = await Array.fromAsync(play(owner, { ...step, local: `archive${step.id}/` }));
+        const wrongExclusions = await Array.fromAsync(play(owner, { ...step, ring, local: `archive${step.id}/` }));
         actor.server.crashes.push(...server.crashes);
         return { isOk: true, text: "", wrongExclusions };
       },
@@ -48,7 +50,7 @@ export const storedArchive: StepKind<StoredArchive> = {
 
 async function* play(
   owner: Actor,
-  { command, readers, next, lacksKey, local }: StoredArchive & { readonly local: string },
+  { command, readers, next, lacksKey, ring, local }: StoredArchive & { readonly ring: Ring; readonly local: string },
 ): AsyncGenerator<string> {
   const [{ server }, folder] = [owner, folders[readers]];
   const paths = allPaths.filter((path) => !lacksKey || path !== "id_rsa");
@@ -64,7 +66,7 @@ async function* play(
   }
   const { isOk } = await owner.ring(command, local, "--to", folder);
   const stored = await findStored(server, folder);
-  if (readers !== "visitors") yield* findShared(owner, folder);
+  if (readers !== "visitors") yield* findShared(owner, { ring, folder });
   if (readers !== "nobody") {
     const unwanted = readers === "guests" ? ["id_rsa", "node_modules/a.js"] : [...secrets, repository];
     for (const path of unwanted) if (stored.includes(path)) yield `${folder} gets ${path}, although it has ${readers}`;
@@ -83,7 +85,7 @@ async function* play(
 }
 
 /** Shares a folder for a moment, and names the secrets that a guest gets. */
-async function* findShared(owner: Actor, folder: string): AsyncGenerator<string> {
+async function* findShared(owner: Actor, { ring, folder }: { ring: Ring; folder: string }): AsyncGenerator<string> {
   for (const kind of ["read", "write"]) {
     const { text } = await owner.http({
       method: "POST",
@@ -95,8 +97,30 @@ async function* findShared(owner: Actor, folder: string): AsyncGenerator<string>
       const { status } = await owner.server.get(visitors.stranger, folder + path, { cookie });
       if ((status === 200) !== (path === "letter.txt")) yield `a link to ${kind} gets ${status} for ${folder}${path}`;
     }
+    yield* findSharedKeys(owner, { ring, name: `${folder}${kind}_key`, cookie, isWriter: kind === "write" });
     await owner.http({ method: "POST", path: `_ring/unshare?name=${name}` });
   }
+}
+
+/** Stores a private key for a moment. Asks for it at a server that has no room, and then for its older version. */
+async function* findSharedKeys(
+  owner: Actor,
+  { ring, name, cookie, isWriter }: { ring: Ring; name: string; cookie: string; isWriter: boolean },
+): AsyncGenerator<string> {
+  // The servers of one process share their results of the search, so each key has another content.
+  await owner.http({ method: "PUT", path: name, body: (privateKey + crypto.randomUUID()).padEnd(keyBytes) });
+  if (isWriter) {
+    await owner.http({ method: "PUT", path: name, body: "replaced" });
+    const { text } = await owner.server.get(visitors.stranger, `_ring/versions.json?name=${name}`, { cookie });
+    if (JSON.parse(text).versions.length !== 1) yield `a link gets the older version of ${name}`;
+  } else {
+    const full = await ring.startNewcomer({ bytesMax: keyBytes - 1 });
+    const ask = async () => (await full.get(visitors.stranger, name, { cookie })).status;
+    await waitUntil(`${full.name} answers a guest`, async () => ![401, 503].includes(await ask()));
+    if (await ask() !== 403) yield `a link gets ${name} at a full server`;
+    await ring.remove(full);
+  }
+  await owner.http({ method: "DELETE", path: name });
 }
 
 /** The paths that the ring has in a folder. */
