@@ -47,6 +47,8 @@ testOnMachine("a bare leave takes the only server of the joined ring that runs o
   const codeOf = async (command: string) => (await (await reader.type(command)).child.status).code;
   await reader.startRing();
   assertEquals(await codeOf("ring leave"), 5);
+  // A server asks for the name of a new member in the background.
+  await reader.until("cat ../*/ring-data/*/server-names.json", /"nas"/);
   await reader.stop(/--join/, "SIGKILL");
   // The folder names the server that has stopped.
   assertEquals(await codeOf("cd ../nas; ring leave --yes"), 5);
