@@ -13,13 +13,15 @@ import { UsageError } from "../errors.ts";
 import { type Flag, flagsOf, type GivenFlags, oppositeOf } from "../flags/parse_flags.ts";
 import type { Variables } from "../flags/variables.ts";
 import { followAddress } from "./address_domains.ts";
-import { lastingRows, readServerFlags, type ServeCommand, serverFlags } from "./server_flags.ts";
+import { domainNameIn, lastingRows, readServerFlags, type ServeCommand, serverFlags } from "./server_flags.ts";
 import { readSettings } from "./server_folder.ts";
 import { findHome } from "./server_home.ts";
 
 /** A command, and the flags that it has from the last start. */
 export interface RememberingCommand extends ServeCommand {
   readonly remembered: readonly LastingFlag[];
+  /** The domains of the last start that a new `--domain` leaves out. */
+  readonly droppedDomains: readonly string[];
 }
 
 /**
@@ -35,12 +37,16 @@ export function readWithRemembered(
 ): RememberingCommand {
   const bare = readServerFlags(given.without(lastingRows.map(({ name }) => name)), variables);
   const { folder } = findHome(bare) ?? {};
-  const kept = folder === undefined ? [] : findKept(given, { folder, command: bare, isComplete });
+  const recorded = folder === undefined ? [] : readRecorded(folder, { isComplete });
+  const kept = folder === undefined ? [] : findKept(given, { folder, command: bare, recorded });
+  const [former = [], present] = [recorded.find(({ name }) => name === "domain"), given.value("domain")]
+    .map((flag) => flag?.texts.map(domainNameIn));
+  const droppedDomains = former.filter((name) => present?.includes(name) === false);
   const remembered = kept.filter(({ name }) => !isExcludedBy("no-http", { name, given }));
   try {
     const command = readServerFlags(given.withRemembered(remembered), variables);
     const own = command.lastingFlags.filter(({ name }) => given.has(name));
-    return { ...command, lastingFlags: [...own, ...kept], remembered };
+    return { ...command, lastingFlags: [...own, ...kept], remembered, droppedDomains };
   } catch (error) {
     throw explainRemembered(error, remembered);
   }
@@ -49,10 +55,10 @@ export function readWithRemembered(
 /** The recorded flags that a command neither replaces nor ends. */
 function findKept(
   given: GivenFlags,
-  { folder, command, isComplete }: { folder: string; command: ServeCommand; isComplete: boolean },
+  { folder, command, recorded }: { folder: string; command: ServeCommand; recorded: readonly LastingFlag[] },
 ): readonly LastingFlag[] {
   const ending = flagsOf(serverFlags).filter(({ name }) => name !== "no-http");
-  const left = readRecorded(folder, { isComplete }).filter(({ name }) =>
+  const left = recorded.filter(({ name }) =>
     !given.has(name) && !given.ends(name) && !ending.some((other) => isExcludedBy(other.name, { name, given }))
   );
   const before = readSettings(folder);

@@ -48,6 +48,12 @@ for (
   });
 }
 
+testInDirectory("a new --domain names the domains that it drops, and no other start does", (folder) => {
+  start(folder, "--domain a.example b.example=b/ --agree");
+  const lines = ["", "--domain B.example a.example=a/", "--domain c.example a.example", "--no-domain"];
+  assertEquals(lines.map((line) => start(folder, line).droppedDomains), [[], [], ["b.example"], []]);
+});
+
 testInDirectory("a restart keeps the routes and the limits of a site, but nothing that opens it", (folder) => {
   const kept = "--max-file 1MB --spa --no-clean-urls --cache-control max-age=60 --no-dav";
   start(folder, `${kept} --listing --cors *`);
