@@ -1,4 +1,7 @@
-/** The library in the npm package: one module for Deno and Node, with its types (`lib/library/`). */
+/**
+ * The library in the npm package: one module for Deno and Node, with its types (`lib/library/`). Node 20 cannot parse
+ * `using`, so the code that the library imports closes things in `finally`.
+ */
 import { Buffer } from "node:buffer";
 import { fileURLToPath } from "node:url";
 import { type ProgramFiles, readOutput } from "./program_files.ts";

@@ -6,7 +6,6 @@
  *     computer  -> {"type":"JOIN","name":"laptop",…}
  *     server    -> {"type":"JOINED","name":"laptop-2","password":P,"replaces":[…]}
  */
-import { addAbortListener } from "node:events";
 import { parseAddress } from "../../ring/address.ts";
 import { objectOf, readBoolean, textThat } from "../field.ts";
 import { keyNameIn } from "../internal_files/access_key.ts";
@@ -84,19 +83,25 @@ export async function redeem(
     if (!(cause instanceof NoTlsError)) throw cause;
     throw new HandshakeError("The server does not accept invitations: it has no secret", { cause });
   });
-  using connection = new FrameConnection(opened.stream);
-  using _ = addAbortListener(signal, () => connection.close());
-  await greetInTime(connection, opened.party, signal);
-  const { localHost } = opened;
-  const { type, secret, obstacle, ...invited } = await receive(connection);
-  if (type === "INVITED" && apply !== undefined) {
-    const fingerprints = readFingerprints(invited.fingerprints, type);
-    await connection.send(encodeFrame({ type: "JOIN", ...apply(fingerprints), host: localHost }));
-    const { password, ...computer } = readJoined(await receive(connection), "JOINED");
-    return { secret: new Secret(password), localHost, computer: { ...computer, fingerprints } };
+  const connection = new FrameConnection(opened.stream);
+  const close = () => connection.close();
+  signal.addEventListener("abort", close);
+  try {
+    await greetInTime(connection, opened.party, signal);
+    const { localHost } = opened;
+    const { type, secret, obstacle, ...invited } = await receive(connection);
+    if (type === "INVITED" && apply !== undefined) {
+      const fingerprints = readFingerprints(invited.fingerprints, type);
+      await connection.send(encodeFrame({ type: "JOIN", ...apply(fingerprints), host: localHost }));
+      const { password, ...computer } = readJoined(await receive(connection), "JOINED");
+      return { secret: new Secret(password), localHost, computer: { ...computer, fingerprints } };
+    }
+    if (typeof secret !== "string") throw new HandshakeError("The server did not send the secret");
+    return { secret: new Secret(secret), localHost, ...(typeof obstacle === "string" && { obstacle }) };
+  } finally {
+    signal.removeEventListener("abort", close);
+    close();
   }
-  if (typeof secret !== "string") throw new HandshakeError("The server did not send the secret");
-  return { secret: new Secret(secret), localHost, ...(typeof obstacle === "string" && { obstacle }) };
 }
 
 async function receive(connection: FrameConnection): Promise<JsonObject> {

@@ -13,7 +13,6 @@
  * paused and reports when it is drained.
  */
 import type { Buffer } from "node:buffer";
-import { addAbortListener } from "node:events";
 import { isIP } from "node:net";
 import { connect, type ConnectionOptions, createServer, type PeerCertificate, type TLSSocket } from "node:tls";
 import { selfSignedName } from "../../certificates/certificate.ts";
@@ -218,8 +217,9 @@ export async function secure(
   { credentials, host, signal }: SecureOptions & { signal: AbortSignal },
 ): Promise<Connected> {
   const below = new ByteDuplex(conn);
-  if (signal.aborted) below.destroy();
-  using _ = addAbortListener(signal, () => below.destroy());
+  const close = () => below.destroy();
+  if (signal.aborted) close();
+  signal.addEventListener("abort", close);
   try {
     const handshake = () => connectTls(below, { credentials, host });
     return await (credentials === undefined ? handshake() : serialize(credentials, handshake));
@@ -227,6 +227,8 @@ export async function secure(
     // A timeout is not a refusal, so it is not a `HandshakeError`.
     if (signal.aborted) throw new ConnectionError("the TLS handshake took too long", { cause });
     throw cause;
+  } finally {
+    signal.removeEventListener("abort", close);
   }
 }
 

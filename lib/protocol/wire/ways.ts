@@ -4,7 +4,6 @@
  * A way only carries bytes. TLS and the handshake are always between the two ends, so a relay passes on what it cannot
  * read.
  */
-import { addAbortListener } from "node:events";
 import { type Address, hiddenIdOf, isHidden } from "../../ring/address.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { type ByteStream, ConnectionError, FrameConnection } from "./connection.ts";
@@ -119,13 +118,19 @@ async function openThrough(
 ): Promise<Deno.TcpConn> {
   const { signal } = options;
   const frame = (stream: ByteStream) => new FrameConnection(stream);
-  using connection = (await connectDirectly(relay, { ...options, frame })).connection;
-  using _ = addAbortListener(signal, () => connection.close());
-  signal.throwIfAborted();
-  sendLineMessage(connection, { type: "RELAY", address });
-  const answer = await receiveLineAnswer(connection);
-  if (answer.type === "CALL") return await connectWithTicket(relay, { ...answer, signal });
-  throw new ConnectionError(`${relay}: ${answer.type === "ERROR" ? answer.error : "no ticket"}`);
+  const { connection } = await connectDirectly(relay, { ...options, frame });
+  const close = () => connection.close();
+  signal.addEventListener("abort", close);
+  try {
+    signal.throwIfAborted();
+    sendLineMessage(connection, { type: "RELAY", address });
+    const answer = await receiveLineAnswer(connection);
+    if (answer.type === "CALL") return await connectWithTicket(relay, { ...answer, signal });
+    throw new ConnectionError(`${relay}: ${answer.type === "ERROR" ? answer.error : "no ticket"}`);
+  } finally {
+    signal.removeEventListener("abort", close);
+    close();
+  }
 }
 
 function withSignal(options: WayOptions, signal: AbortSignal): WayOptions {
