@@ -41,3 +41,9 @@ Deno.test("the writes of one program are one command until it pauses for 10 s", 
   const ids = [first, idAt(28), ...others.map((client) => idAt(18, client))];
   assertEquals(new Set(ids).size, 4);
 });
+
+Deno.test("programs that begin at the same moment have different commands, so an undo takes back only one", () => {
+  const commands = new ImpliedCommands();
+  const ids = Array.from({ length: 250 }, (_, index) => commands.idFor({ by: `10.0.0.${index}`, what: "curl" }, 1e12));
+  assertEquals(new Set(ids).size, 250);
+});

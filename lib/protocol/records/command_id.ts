@@ -13,11 +13,14 @@ const commandRandomDigits = 2;
 /** How many running commands a server names to the others. */
 export const runningCommandsMax = 4096;
 
+/** The end of the last ID. It counts on from a random start, so that the IDs of one process differ. */
+let serial = Math.floor(Math.random() * 36 ** commandRandomDigits);
+
 /** Makes the ID of a new command. It begins with `now`, in milliseconds since 1970, so IDs sort by time. */
 export function commandId(now: number): string {
   const time = Math.floor(now / commandUnitMs).toString(36).padStart(commandTimeDigits, "0");
-  const random = Math.floor(Math.random() * 36 ** commandRandomDigits);
-  return time + random.toString(36).padStart(commandRandomDigits, "0");
+  serial = (serial + 1) % 36 ** commandRandomDigits;
+  return time + serial.toString(36).padStart(commandRandomDigits, "0");
 }
 
 /** When the command with this ID has begun, in milliseconds since 1970. */
