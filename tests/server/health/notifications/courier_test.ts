@@ -15,7 +15,9 @@ async function sendTo(answer: (request: Request) => Response) {
   const courier = new Courier({ url, now: () => clock.ms }, sender);
   assertEquals(await courier.send("test", signal), "later");
   const isReadyAt = (ms: number) => (clock.ms = ms, courier.isReady);
-  return { state: courier.state, isReadyAt };
+  // The machine of this test may have a proxy.
+  const failure = courier.state.failure?.replace(/; the variable \w+ is set, so check that proxy, too$/, "");
+  return { state: { ...courier.state, ...(failure && { failure }) }, isReadyAt };
 }
 
 testWithNet("a refusal is shown with its reason, and without advice on the network", async () => {
