@@ -256,7 +256,9 @@ class Team {
       : await this.#run(via === "key" ? "ci" : "laptop", "undo", deploy.id);
     const isAllowed = via !== "key" || deploy.by === "ci";
     if (isAllowed && deploy === last) {
-      this.#require({ isOk, text });
+      // The undo skips a file that was deleted since, and reports that as an error.
+      const isSkipped = deploy.wrote !== undefined && this.#notice === undefined && text.includes("stays as it is");
+      this.#require({ isOk: isOk || isSkipped, text });
       return await this.#noteUndo();
     }
     if (isOk) this.found.push(`the undo of ${deploy.id} is not refused`);
