@@ -85,6 +85,12 @@ const bugs: readonly Mutant[] = [
     find: "this.#lists.set(id, facts);",
     replace: "",
   },
+  {
+    name: "a server takes over the lack of files that it has",
+    file: names,
+    find: "const here = lacks.find(({ id }) => id === self);",
+    replace: "const here = undefined;",
+  },
 ];
 
 /** Bugs that show when private files are written between faults. */
