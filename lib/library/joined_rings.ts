@@ -177,7 +177,8 @@ export function withFirst(first: Address, others: readonly Address[]): readonly 
 }
 
 function namesIn(folder: string): readonly string[] {
-  const entries = ignoring([Deno.errors.NotFound], () => [...Deno.readDirSync(folder)]) ?? [];
+  const entries = ignoring([Deno.errors.NotFound, Deno.errors.NotADirectory], () => [...Deno.readDirSync(folder)]) ??
+    [];
   return entries.map(({ name }) => name).filter((name) => name.endsWith(".json"));
 }
 
