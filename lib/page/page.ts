@@ -390,7 +390,9 @@ function showRing(): void {
     servers.every(({ state, equality }) => state === "alive" && equality === "equal");
   picture.show(servers, {
     title: count === undefined ? "" : count.toLocaleString("en"),
-    text: count === undefined ? "" : isEqual && servers.length > 1 ? "files on each" : "files",
+    text: count === undefined
+      ? ""
+      : (count === 1 ? "file" : "files") + (isEqual && servers.length > 1 ? " on each" : ""),
   });
 }
 

@@ -35,7 +35,7 @@ export async function waitForEquality(watched: WatchedPage, servers: number, has
   const state = `${everyServer(servers)} ${hasFiles ? "up to date" : "ready"}`;
   await watched.waitForText("#state h1", servers === 1 ? "1 server, and no second copy" : state);
   // The health may arrive before the events of the other servers.
-  if (servers > 1) await watched.waitForText("#picture .centre", "files on each");
+  if (servers > 1) await watched.waitForText("#picture .centre", " on each");
 }
 
 /** Opens the page of a server that stores and deletes every file except `refused.txt`. */
