@@ -13,7 +13,7 @@ const commandRandomDigits = 2;
 /** How many running commands a server names to the others. */
 export const runningCommandsMax = 4096;
 
-/** The end of the last ID. It counts on from a random start, so that the IDs of one process differ. */
+/** The suffix of the last ID: a counter with a random start, so that the IDs of one process never collide. */
 let serial = Math.floor(Math.random() * 36 ** commandRandomDigits);
 
 /** Makes the ID of a new command. It begins with `now`, in milliseconds since 1970, so IDs sort by time. */
