@@ -61,7 +61,7 @@ export interface Command<Options = GivenFlags> {
   /** The commands that a second word chooses, such as `add` in `ring key add`. */
   readonly subcommands?: Readonly<Record<string, Command<unknown>>>;
   /** Returns the arguments to parse, such as those that it passes to no other program. `read` gets the given ones. */
-  ownArgs?(args: readonly string[], variables?: Variables): readonly string[];
+  ownArgs?(args: readonly string[]): readonly string[];
   /** Returns the call of another command, if these arguments stand for one. */
   rewrite?(args: readonly string[], parsing: Parsing): Promise<Call | undefined>;
 
@@ -115,7 +115,7 @@ export async function parseCall(row: Row, args: readonly string[], parsing: Pars
   const rewritten = await command.rewrite?.(args, parsing);
   if (rewritten !== undefined) return rewritten;
   const manual = await manualOf(row, parsing.commands);
-  const given = parseFlags(command.ownArgs?.(args, parsing.variables) ?? args, manual, parsing.variables);
+  const given = parseFlags(command.ownArgs?.(args) ?? args, manual, parsing.variables);
   if (given.has("help")) return { type: "help", manual };
   return callOf(command, { name: row.name, given, args, variables: parsing.variables });
 }

@@ -61,7 +61,7 @@ const readPreview = objectOf({}, {
   keeps: readTrue,
   /** Its name: one URL leads to the newest preview of a folder with this name. */
   name: readPreviewName,
-  /** Whether its server keeps it unchanged when the site changes. 1.4.0 ends it then. */
+  /** Absent in stored previews from before 2.0, which have ended with the first change of their site. */
   isFixed: readTrue,
   /** The IP address of the client that made the preview. Like `key` and `until`, the server adds it. */
   by: textUpTo(addressLengthMax),

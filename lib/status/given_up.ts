@@ -1,6 +1,6 @@
 /**
  * Giving up the missing files of a member. Only `ring forget` does that. It stores its decision among the dismissals,
- * under the IDs that release 1.4.0 reads. No problem has such an ID, so `ring status --dismiss` gives nothing up.
+ * under IDs that no problem has, so `ring status --dismiss` gives nothing up.
  */
 import type { Member, MemberId } from "../ring/membership/member.ts";
 import type { CompletenessReport, GoneHolder } from "../ring/repair/completeness.ts";

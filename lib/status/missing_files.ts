@@ -184,8 +184,7 @@ function withoutMissingFiles(mirror: ListedMirror, countMax: number): ListedMirr
 }
 
 function lacksMissingFiles({ failure = "" }: ListedBackup): boolean {
-  // The second text is that of release 1.4.0.
-  return failure === incompleteBackupText || failure.startsWith("its server lacked about");
+  return failure === incompleteBackupText;
 }
 
 function withoutFailure({ failure: _, ...backup }: ListedBackup): ListedBackup {

@@ -20,8 +20,8 @@ Deno.test(
   needs("read"),
   () => {
     assertEquals(metadata.version, project.version);
-    // `last_release.ts` says when it can go. The protocols tus and OCI have version numbers of their own.
-    const exempt = /\/(last_release|tus|resumable_upload|image)\.ts$/;
+    // The protocols tus and OCI have version numbers of their own.
+    const exempt = /\/(tus|resumable_upload|image)\.ts$/;
     const sources = textsIn("lib/").filter(([path]) => !exempt.test(path));
     // A part of an IP address is no release number.
     const number = new RegExp(`(?<![\\d.])${RegExp.escape(project.version)}(?!\\.?\\d)`);

@@ -181,7 +181,6 @@ await loadPart({
   "tests/client/remote_test.ts": () => import("../client/remote_test.ts"),
   "tests/client/slow_line_test.ts": () => import("../client/slow_line_test.ts"),
   "tests/client/upload_limit_test.ts": () => import("../client/upload_limit_test.ts"),
-  "tests/conversions/mirror_units_test.ts": () => import("../conversions/mirror_units_test.ts"),
   "tests/files/access/chosen_fields_test.ts": () => import("../files/access/chosen_fields_test.ts"),
   "tests/files/access/previewed_files_test.ts": () => import("../files/access/previewed_files_test.ts"),
   "tests/files/access/visible_files_test.ts": () => import("../files/access/visible_files_test.ts"),

@@ -18,7 +18,7 @@ Deno.test("a check that repeats the last one is short, and arrives whole", () =>
   const later = { ...check, sequence: check.sequence + 1, wall: check.wall + 1003 };
   const sent = [check, later, { ...later, from: check.to }].map((message) => {
     const value = valueIn(encodeCheck(here, message));
-    assertEquals<unknown>(expandCheck(there, value), JSON.parse(JSON.stringify({ ...message, short: true, level: 9 })));
+    assertEquals<unknown>(expandCheck(there, value), JSON.parse(JSON.stringify(message)));
     return value.again;
   });
   assertEquals(sent, [undefined, [1, 1003], undefined]);

@@ -66,7 +66,6 @@ Deno.test("a mirror or a backup is a further problem only if it fails by itself"
     [{ mirrors: [mirrorWith([held, wanted], 12)] }, 2],
     [{ mirrors: [mirrorWith([held, "permission denied"])] }, 2],
     [{ backups: [{ ...backup, failure: incompleteBackupText }] }, 1],
-    [{ backups: [{ ...backup, failure: "its server lacked about 11 files" }] }, 1],
     [{ backups: [{ ...backup, failure: "no space left" }] }, 2],
   ] as const;
   for (const [facts, count] of cases) {

@@ -1,6 +1,5 @@
 /** `ring deploys`: lists the deploys and previews that `ring publish` can make live. */
 import type { ListedDeploy, ListedPreview, StatusAnswer } from "../../protocol/requests.ts";
-import { assertKnowsDeploys } from "../../sync/deploy/older_server.ts";
 import { urlOf } from "../../sync/places.ts";
 import { dateText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
@@ -25,7 +24,6 @@ live. A key gets those of the folders that it may write.
 
 async function listDeploys(context: CommandContext, prefix: string): Promise<Outcome> {
   const status = await context.status();
-  assertKnowsDeploys(status, "list the deploys");
   const listed = await context.askPast((client) => client.deploys(prefix));
   const previews = listed.previews.map((preview) => previewJson(preview, status));
   const deploys = listed.deploys.map((deploy) => deployJson(deploy, status));

@@ -4,7 +4,6 @@ import type { CountedFiles, RollbackAnswer } from "../../protocol/requests.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
 import { confirmExempted } from "../../sync/deploy/exempted_files.ts";
-import { assertKnowsDeploys } from "../../sync/deploy/older_server.ts";
 import { reportGains, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
 import type { Caution } from "../command.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
@@ -18,7 +17,6 @@ export async function rollBack(
 ): Promise<Outcome> {
   await context.useStandIn();
   const status = await context.status();
-  assertKnowsDeploys(status, `publish the deploy ${id}`);
   context.beginCommand(`publish ${id}`);
   const plan = await context.askPast((client) => client.rollBack(id, { dryRun: true }));
   const { folder, verdict = {} } = plan;

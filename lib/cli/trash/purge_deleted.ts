@@ -1,7 +1,6 @@
 /** `ring purge --deleted` and `--older`, which never delete a file (`lib/files/trash/empty_trash.ts`). */
 import type { EmptyOptions } from "../../client/options.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
-import { RingError } from "../../client/ring_error.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isFolderName, namesText } from "../../protocol/records/name.ts";
 import { type PurgedName, sizesOfPurged } from "../../protocol/wire/trash_messages.ts";
@@ -100,10 +99,6 @@ async function emptyAll(
   const progress = context.progress(options.upTo === undefined ? "find" : "purge", { totalBytes: 0, totalFiles });
   await context.askPast(async (client) => {
     for await (const page of client.emptyBin(options)) {
-      // Such a server has ignored the field. The first request has no `upTo`, so it has purged nothing.
-      if (options.older && !page.older) {
-        throw new RingError("failed", "Cannot purge older versions: upgrade the server first");
-      }
       for (const file of page.purged) assertFewEnough(purged.set(file.name, file).size);
       for (const folder of page.folders ?? []) assertFewEnough(folders.push(folder));
       for (const name of page.skipped) assertFewEnough(skipped.add(name).size);

@@ -3,7 +3,6 @@ import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { factOf, type PasswordRule, withFacts } from "../../protocol/records/facts.ts";
 import { folderAbove, isHeadersFile, isInternalFile } from "../../protocol/records/name.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
-import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { Files } from "../backend.ts";
@@ -37,16 +36,13 @@ export async function notePasswords(
   const hasRecords = ({ name }: ListedFile) => !isInternalFile(name) && backend.folderOf(name).hasRecords;
   const headers = asked.filter((line) => isHeadersFile(line.name) && hasRecords(line));
   const write = { ...rest, after: headers.length === 0 ? before : await rulesAfter(backend, headers) };
-  // A server of 1.4.0 would open files without a note.
-  let isUpgraded: boolean | undefined;
-  const mayLock = () => isUpgraded ??= findUpgradeNeed(backend.status().members) === undefined;
   const [turns, isMerge] = [new Turns(), currentRequester()?.isMerge];
   for (const [index, line] of lines.entries()) {
     if (turns.isOver) await turns.share();
     const sent = asked[index] ?? line;
     const mayHavePassword = line.sha256 !== undefined && isPublished(privacy, line.name) && hasRecords(line);
     const depth = mayHavePassword ? await findGuarded(sent, write) : -1;
-    const guarded = depth !== -1 && mayLock() ? depth : undefined;
+    const guarded = depth === -1 ? undefined : depth;
     const writtenAt = isMerge ? factOf(sent, "writtenAt") : undefined;
     if ((guarded ?? writtenAt) === undefined) continue;
     const more = withFacts(line.more, { guarded, writtenAt });
@@ -54,7 +50,7 @@ export async function notePasswords(
   }
   const rules: PasswordRule[] = [];
   for (const { name } of headers) rules.push(...await findChangedRules(folderAbove(name.normalize()), write, lines));
-  return rules.filter(({ state }) => state !== "set" || mayLock());
+  return rules;
 }
 
 /** The fact `guarded` of a line; -1 for none. A merge has asked nobody for consent, so it keeps what a file had. */

@@ -4,7 +4,6 @@ import { isClosing } from "../../protocol/internal_files/marker.ts";
 import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { folderAbove, foldersAbove, isWithin } from "../../protocol/records/name.ts";
-import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { Files } from "../backend.ts";
 import type { KeyRights } from "../key_rights.ts";
@@ -80,8 +79,6 @@ async function addGuests(
   const shared = (lists.shares ?? []).filter(({ isLink }) => isLink)
     .flatMap(({ read, write, files = [] }) => [...read, ...write, ...files].map((place) => place.normalize()))
     .filter((place) => overlap(place, top));
-  // A server of the last release shows secrets to guests.
-  if (shared.length > 0 && findUpgradeNeed(backend.status().members) !== undefined) throw new UnlistedError();
   const guestsOf = audienceRule(shared.map((place) => ({ place, audience: "guests" })));
   const audienceOf = (place: string): Audience =>
     visitorsOf(place) === "nobody" && guestsOf(place) === "guests" ? "guests" : visitorsOf(place);

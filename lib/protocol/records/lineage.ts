@@ -6,7 +6,7 @@
  * the fact of that record instead. So a run of writes at one server needs none of its versions to be understood, and
  * most records of a command keep sharing their facts.
  *
- * The fact names its server, as 1.4.0 copies it into other records, such as those of an undo.
+ * The fact names its server, as stored records may have a copy of it, such as those of an undo.
  */
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";

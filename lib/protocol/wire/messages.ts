@@ -63,7 +63,6 @@ import { quoteText } from "../records/name.ts";
 import { answerReaders, type ClientAnswer, type ClientRequest, type ErrorAnswer, requestReaders } from "../requests.ts";
 import { readDueEntry, readIds } from "./due_entries.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
-import { messageForLastRelease, statusForLastRelease } from "./last_release.ts";
 import { ProtocolError } from "./protocol_error.ts";
 import { memberFields } from "./status_messages.ts";
 
@@ -74,7 +73,7 @@ const readMember = objectOf(memberFields, { web: readWeb });
 /** Reads a list of members. */
 const readMembers = listOf(readMember, membersMax);
 
-const readLacks = listOf(objectOf({ id: readId, files: readCount }, { known: readCount }), membersMax);
+const readLacks = listOf(objectOf({ id: readId, files: readCount }), membersMax);
 
 const circleName = { creator: readId, boot: readLabel, sequence: readCount };
 
@@ -361,11 +360,11 @@ export interface EncodedMessage {
 /** Encodes a message between servers. */
 export function encodeMessage(message: MemberMessage): EncodedMessage {
   const hasBody = message.type === "FORWARD" || message.type === "PAGE";
-  if (!hasBody || message.body === undefined) return { head: encodeFrame(messageForLastRelease(message)) };
+  if (!hasBody || message.body === undefined) return { head: encodeFrame(message) };
   const { body, ...rest } = message;
   const isInline = message.type === "PAGE" || body.length <= forwardBytesMax(message);
   assert(isInline, `cannot send ${body.length} bytes with a FORWARD`);
-  return { head: encodeFrame(messageForLastRelease({ ...rest, size: body.length })), body };
+  return { head: encodeFrame({ ...rest, size: body.length }), body };
 }
 
 /** Encodes a request. The caller sends the body of a PUT or a BODY after it. */
@@ -378,7 +377,6 @@ export function encodeRequest(request: ClientRequest | BodyMessage | FetchMessag
  * `size`, as that would announce a body.
  */
 export function encodeAnswer(answer: ClientAnswer | FetchAnswer): Uint8Array {
-  if (answer.type === "STATUS") return encodeFrame(statusForLastRelease(answer));
   if (!("size" in answer) || hasBody(answer)) return encodeFrame(answer);
   const { size: _, ...rest } = answer;
   return encodeFrame(rest);

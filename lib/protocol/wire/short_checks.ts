@@ -4,7 +4,6 @@
  */
 import type { MemberMessage } from "../../ring/message.ts";
 import { encodeFrame, type JsonObject } from "./frame.ts";
-import { messageForLastRelease } from "./last_release.ts";
 import { ProtocolError } from "./protocol_error.ts";
 
 type AnyCheck = Extract<MemberMessage, { type: "CHECK" | "CHECKED" }>;
@@ -25,7 +24,7 @@ export function encodeCheck(connection: object, check: AnyCheck): Uint8Array {
   last.sent = { rest, sequence, wall };
   return before?.rest === rest
     ? encodeFrame({ again: [sequence - before.sequence, wall - before.wall] })
-    : encodeFrame(messageForLastRelease(check));
+    : encodeFrame(check);
 }
 
 /**

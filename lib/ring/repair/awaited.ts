@@ -46,7 +46,7 @@ export class Awaited {
     return self?.status === "alive" || !others.some(({ id }) => ids.includes(id)) ? ids : [];
   }
 
-  /** For the first page of a pull. A new server does not know yet whether it waits, and 1.4.0 never says so. */
+  /** For the first page of a pull. A new server does not know yet whether it waits. */
   get facts(): Pick<Page, "awaited"> {
     return this.#isNew ? {} : { awaited: this.ids };
   }

@@ -23,8 +23,9 @@ import type { SavedPrivateDue } from "./private_due.ts";
 /** A member of which a server lacks private files. */
 export interface Lack {
   readonly id: MemberId;
-  /** The number of due files; at least 1. From 1.4.0, an estimate, which includes the `known` files of the site. */
+  /** The number of due files; at least 1. */
   readonly files: number;
+  /** Only in a stored lack: how many of the `files` belong to the site. */
   readonly known?: number;
   /** Present if the member is unknown only by the report of another server. */
   readonly isReported?: true;
@@ -82,7 +83,7 @@ export class MissingNames {
   /** Takes over the facts of the last run. */
   load({ privateDue: saved, completeness, incarnation }: StoredRing): void {
     const { peers } = this.#parts;
-    const lacks = completeness?.lacks?.filter((lack) => countOf(lack) > 0) ?? [];
+    const lacks = completeness?.lacks?.filter(({ files, known = 0 }) => files > known) ?? [];
     const { holders = [], named = [] } = saved ?? {};
     for (const id of holders) peers.of(id).holdsDue = true;
     for (const { id, isReported } of [...holders.map((id): Lack => ({ id, files: 1 })), ...lacks]) {
@@ -189,7 +190,7 @@ export class MissingNames {
     const { membership, peers } = this.#parts;
     const gone = (facts.lacks ?? []).filter((lack) => {
       const member = membership.get(lack.id);
-      return member !== undefined && !isLive(member) && countOf(lack) > 0;
+      return member !== undefined && !isLive(member);
     });
     if (peers.of(id).holdsDue) this.noteNewer(id);
     peers.of(id).isPartial = gone.length > 0;
@@ -198,13 +199,13 @@ export class MissingNames {
   }
 
   /** A source lacks files of these members. So does this server, unless they may be the files that it has itself. */
-  noteLacks(meant: readonly Lack[], { lacks = [], named }: SourceLacks): void {
+  noteLacks(meant: readonly Lack[], { lacks = [], named = [] }: SourceLacks): void {
     const { self, peers, privateDue } = this.#parts;
     const here = lacks.find(({ id }) => id === self);
     for (const lack of meant.filter(({ id }) => this.#mayHaveMore(id))) {
       const peer = peers.of(lack.id);
-      const hasMore = named === undefined || named.includes(lack.id)
-        ? countOf(lack) - countOf(here) > (peer.holdsDue ? privateDue.size : 0)
+      const hasMore = named.includes(lack.id)
+        ? lack.files - (here?.files ?? 0) > (peer.holdsDue ? privateDue.size : 0)
         : here === undefined || named.includes(self);
       if (hasMore) this.#setUnknown(lack.id, peer.unknown ?? "reported");
     }
@@ -274,9 +275,4 @@ export class MissingNames {
   #idsOf(isMeant: (peer: Peer) => boolean): readonly MemberId[] {
     return [...this.#parts.peers.all].filter(([, peer]) => isMeant(peer)).map(([id]) => id);
   }
-}
-
-/** How many private files a lack has. */
-function countOf({ files = 0, known = 0 }: Partial<Lack> = {}): number {
-  return Math.max(0, files - known);
 }

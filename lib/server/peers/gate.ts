@@ -137,7 +137,7 @@ export class Gate implements Job {
     void this.#options.jobs.wake(this);
   }
 
-  /** The answer to the INSERT of a newcomer that does not name its `release`, if it is too old. */
+  /** The answer to the INSERT of a newcomer that names no recent `release`, if it is too old. */
   async refuseNewcomer({ from, address, passes }: Insert): Promise<Refuse | undefined> {
     const { self, driver, dialler } = this.#options;
     const isKnown = from === self || from === this.#silentNewcomer || driver.members.all.some(({ id }) => id === from);

@@ -106,7 +106,6 @@ export const empty: AdminAction = (context, admin) =>
     const request: EmptyRequest = { type: "EMPTY", prefix, after, ...(query.has("older") && { older: true }) };
     const plan = await server.emptyTrash(request);
     if (plan.type === "ERROR") return problemOf(plan);
-    if (request.older && !plan.older) return { status: 409, detail: "Upgrade all servers first" };
     const places = [...plan.purged, ...plan.folders ?? []].map(({ name }) => placeOf(name) ?? name);
     const command = `purge ${prefix || "/"} --${request.older ? "older" : "deleted"}`;
     await assertMayUse([...places, ...plan.skipped, ...plan.next ? [plan.next] : []], { mayUse, command });

@@ -47,16 +47,6 @@ Deno.test("the unknown authority of an older release's certificate orders nothin
   assertEquals(world.authority.orders, []);
 });
 
-Deno.test("the unknown authority of an older server orders nothing, and delays no renewal", async () => {
-  await using world = new World();
-  await startWith(world, [test]);
-  world.setMember("older", "alive");
-  await startWith(world, [real]);
-  assertEquals([issuers(world), world.conflict()], [[test], undefined]);
-  await world.pass(61 * dayMs, { served });
-  assertEquals(issuers(world), [test, real]);
-});
-
 Deno.test("a server with a test authority takes over no name, neither with a new name nor at a renewal", async () => {
   await using world = new World();
   await startWith(world, [real, real]);

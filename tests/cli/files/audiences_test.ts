@@ -1,7 +1,5 @@
 /** The destination of an upload decides which files it leaves out. */
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { ServerBackend } from "../../../lib/server/backend/backend.ts";
-import { replaceMethod } from "../../server/double.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 
@@ -73,20 +71,6 @@ testAsOwner(
     await assertStored(owner, "Album/", [".picasa.ini", "a.jpg"]);
   },
 );
-
-testAsOwner("a shared folder gets no secrets while a server of 1.4.0 would show them", async (owner) => {
-  saveProject(owner, "p/");
-  await owner.mark("Album/");
-  await share(owner, "Album/");
-  using _ = replaceMethod(ServerBackend.prototype, "status", (ask) =>
-    function (this: ServerBackend) {
-      const status = ask.call(this);
-      return { ...status, members: status.members.map((member) => ({ ...member, version: "1.4.0" })) };
-    });
-  assertEquals((await owner.run("put ~/p/ --to Album/")).exitCode, 1);
-  await assertStored(owner, "Album/", plain);
-  assertEquals((await owner.run("put ~/p/ --to Archive/")).exitCode, 0);
-});
 
 testAsOwner("a key is no guest, and learns whether its folder has guests", async (owner) => {
   saveProject(owner, "p/");

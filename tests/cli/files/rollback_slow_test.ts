@@ -1,8 +1,6 @@
 /** `ring deploys`, labels, named previews, and `ring publish` of a deploy: what the commands send and print. */
 import { assert, assertEquals, assertMatch, assertObjectMatch, assertRejects, assertStringIncludes } from "@std/assert";
-import { RingClient } from "../../../lib/client/client.ts";
 import { Pipeline } from "../../../lib/client/pipeline.ts";
-import type { StatusAnswer } from "../../../lib/protocol/requests.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 
@@ -19,15 +17,6 @@ async function sync(owner: Owner, site: Site, flags = "") {
   const { json = {}, exitCode, output } = await owner.run(`sync ~/site/${flags}`);
   assertEquals(exitCode, 0, output);
   return { id: `${json.undo ?? json.id}`, json, output };
-}
-
-/** Changes the status that commands get, until the result is disposed of. */
-function changeStatus(change: (status: StatusAnswer) => Partial<StatusAnswer>): Disposable {
-  return replaceMethod(RingClient.prototype, "status", (ask) =>
-    async function (this: RingClient, ...args) {
-      const status = await ask.apply(this, args);
-      return { ...status, ...change(status) };
-    });
 }
 
 testAsOwner("ring deploys lists previews and deploys with their labels, and marks the live ones", async (owner) => {
@@ -138,21 +127,4 @@ testAsOwner("ring undo names the files whose later edits it reverts", async (own
     assertStringIncludes(output, 'reverts later edits of 1 file: "www/index.html"');
     assertEquals(json?.edited, ["www/index.html"]);
   }
-});
-
-testAsOwner("a server of 1.4.0 deploys without the label, but has no list, rollback or names", async (owner) => {
-  const { id } = await sync(owner, first);
-  using _ = changeStatus(() => ({ version: "1.4.0" }));
-  for (const line of ["deploys", `publish ${id}`, "sync ~/site/ --preview --name pr-1"]) {
-    await assertRejects(() => owner.run(line), Error, "as the server runs ring 1.4.0: upgrade");
-  }
-  assertStringIncludes((await sync(owner, second, " --label v2")).output, "The label is not stored");
-  assertEquals((await sync(owner, first, " --preview")).json.header, undefined);
-});
-
-testAsOwner("a named preview warns of another server that runs 1.4.0", async (owner) => {
-  using _ = changeStatus(({ members }) => ({
-    members: members.flatMap((member) => [member, { ...member, id: "b".repeat(32), name: "nas", version: "1.4.0" }]),
-  }));
-  assertStringIncludes((await sync(owner, first, " --preview --name pr-1")).output, "404: upgrade nas first");
 });

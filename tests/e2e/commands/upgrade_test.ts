@@ -1,7 +1,8 @@
 /** `ring upgrade`, with a service that a fake `systemctl` starts and stops. */
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { eventually } from "../../support/eventually.ts";
-import { programIn, unpackData, unpackProgram } from "../older_releases/release.ts";
+import { lastRelease } from "../old_scripts/differences.ts";
+import { programIn, unpackData, unpackProgram, unpackTooOldStub } from "../older_releases/release.ts";
 import { type CommandResult, type Machine, ringCommand } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { needsProgram } from "../web_front.ts";
@@ -166,8 +167,8 @@ testOnMachine("ring upgrade suggests sudo if it cannot read the data", async (ma
 }, needsProgram("setpriv"));
 
 testOnMachine("ring upgrade restores the old data if the new program fails", async (machine) => {
-  await unpackProgram(machine, "bd75c9a2");
-  await unpackData(machine, "bd75c9a2");
+  await unpackProgram(machine);
+  await unpackData(machine, lastRelease);
   const old = programOf(programIn(machine));
   await using service = await ServiceMachine.start(machine, old);
   const files = await service.fetch("_ring/files.json");
@@ -196,8 +197,8 @@ testOnMachine("ring upgrade restores the old data if the new program fails", asy
   assertStringIncludes(await Deno.readTextFile(machine.path("log")), "listening");
 });
 
-testOnMachine("ring upgrade of 1.2.0 changes nothing beside another such server, and works alone", async (machine) => {
-  await unpackProgram(machine, "bf8c8f81");
+testOnMachine("ring upgrade changes nothing beside a server that is too old, and works alone", async (machine) => {
+  await unpackTooOldStub(machine);
   const [old, next] = [programOf(programIn(machine)), programOf(ringCommand())];
   await using service = await ServiceMachine.start(machine, old);
   const other = await machine.startServer(["--port", "4044", "--prev-port", "4043"], { program: programIn(machine) });
@@ -207,7 +208,7 @@ testOnMachine("ring upgrade of 1.2.0 changes nothing beside another such server,
     machine.run(["upgrade", "new"], { program: programIn(machine).toSpliced(2, 0, "--allow-run"), env: service.env });
 
   const { code, stderr } = await upgrade();
-  assertMatch(stderr, /:4044 runs ring 1\.2\.0, which is too old .* upgrade every server to 1\.4\.0 first/);
+  assertMatch(stderr, /:4044 runs ring 1\.4\.0, which is too old .* upgrade every server to 2\.0\.0 first/);
   assertEquals([code, service.program, await Deno.readTextFile(machine.path("pid"))], [1, old, process]);
 
   await other.stop("SIGTERM");

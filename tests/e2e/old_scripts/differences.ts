@@ -1,8 +1,8 @@
 /** The table of all known differences between the last release and today's program. Any other one fails. */
 import type { Facts } from "./facts.ts";
 
-/** The commit of 1.4.0. */
-export const lastRelease = "bd75c9a2";
+/** The commit of 2.0.0. */
+export const lastRelease = "83057daa";
 
 /** A replacement in a test file or a page of the release. The path is relative to its folder `tests/`. */
 export type Patch = readonly [file: string, from: string | RegExp, to: string];

@@ -21,9 +21,7 @@ export const oldTests: Readonly<Record<string, RegExp>> = {
 const needed = ["README.md", "docs/*.md", "tests/support/manual_pages.ts", "test_files/index.html"];
 
 /** Follows changes of the code that is no public interface. A new expectation belongs into `differences.ts`. */
-export const patches: readonly Patch[] = [
-  ["e2e/servers/monitoring_test.ts", '.includes("was stopped")', ' !== ""'],
-];
+export const patches: readonly Patch[] = [];
 
 /** The archive with the manual of the release, and with these tests. */
 export const archive = fileURLToPath(new URL(`${lastRelease}.tar.gz`, import.meta.url));

@@ -11,7 +11,7 @@ const photos = { "photos/beach.jpg": "a photo", "photos/boat.jpg": "another phot
 const documents = { "Documents/plan.txt": "Leave on Monday", "Documents/tax.txt": "Pay in May" };
 const notes = { "notes.txt": "Buy milk" };
 
-const withSite = "--site www/";
+const [withSite, withoutSite] = ["", "--site /"];
 const web = "http://10.0.0.1:8043";
 const statusOf = "curl -s -o /dev/null -w '%{http_code} %{redirect_url}'";
 const backup = "ring backup /mnt/nas/ring --keep 30 --keep-monthly 12";
@@ -25,7 +25,7 @@ async function idAt(script: Script, index: number): Promise<string | undefined> 
 async function undoReference(script: Script, top: string): Promise<void> {
   script.reader.save({ ...site, ".env": "A=1" });
   await script.inherit(
-    top && withSite,
+    top ? withSite : withoutSite,
     "ring sync site/",
     `ring put .env --all ${top && `--to ${top}`}`,
     "echo second > site/css/a.css; ring sync site/",
@@ -103,6 +103,9 @@ export const scenes: Scenes = {
     reader.save({ "site/index.html": "<h1>More news</h1>" });
     script.variables.PREVIEW = (await script.type("ring sync site/ --preview")).id;
     await script.type("ring publish $PREVIEW", "ring undo");
+    script.variables.DEPLOY = (await script.type("echo 2 > site/two.html", "ring sync site/ --label v1.2")).undo;
+    await script.type("echo 3 > site/two.html", "ring sync site/ --preview --name news", "ring sync site/");
+    await script.type("ring deploys", "ring publish $DEPLOY --dry-run", "ring publish $DEPLOY");
     reader.save({ "site/_redirects": "/old /index.html 301" });
     await script.type("ring sync site/ --quiet | cat", `${statusOf} -I ${web}/old`);
     reader.save({ "site/_headers": "/members/*\n  Basic-Auth: ada:secret grace:hopper" });
@@ -160,7 +163,7 @@ export const scenes: Scenes = {
     reader.save(documents);
     await script.inherit(withSite);
     await script.type("ring status", "ring verify");
-    await script.mirror("ring mirror ~/Documents --private");
+    await script.mirror("ring mirror ~/Documents");
     // A second start is a second command in the log, however soon it follows.
     await reader.stop(/ring mirror/);
     await reader.run("rm Documents/plan.txt", "ring mirror ~/Documents");
@@ -182,7 +185,7 @@ export const scenes: Scenes = {
   },
   async "reference/site-folder.md"(script) {
     script.reader.save({ ...site, ...photos, "cv.pdf": "my life" });
-    await script.inherit("", "ring sync site/", "ring private photos/", "ring put photos cv.pdf");
+    await script.inherit(withoutSite, "ring sync site/", "ring private photos/", "ring put photos cv.pdf");
     await script.type("ring site www/ --dry-run", "ring site www/ --yes", "ring site --off --yes");
   },
   async "deleted and moved files in reference/undo.md"(script) {
@@ -202,6 +205,8 @@ export const scenes: Scenes = {
       "ring purge Documents/ --deleted --yes",
       "ring list --deleted Documents/",
       "ring versions list.txt",
+      "echo later > notes.txt; ring put notes.txt --as list.txt >/dev/null",
+      "ring purge / --older --yes",
       "ring purge list.txt",
     );
   },

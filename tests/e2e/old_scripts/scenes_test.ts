@@ -35,7 +35,7 @@ for (const [name, play] of Object.entries(scenes)) {
       return compareFacts({ ...recorded[name]?.[command], ...allowed }, facts).map((line) => `${command}: ${line}`);
     });
     assertEquals(faults, []);
-  }, { only: [lastRelease], ignore });
+  }, { ignore });
 }
 
 Deno.test(`the changelog has every difference that can break a script (${lastRelease})`, needs("read"), () => {

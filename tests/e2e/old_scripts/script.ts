@@ -10,6 +10,7 @@ export type Program = Readonly<Record<"server" | "client", readonly string[]>>;
 /** The fields of `--json` that scenes read. */
 interface Answer {
   readonly id?: string;
+  readonly undo?: string;
   readonly password?: string;
   readonly invitation?: string;
   readonly files?: readonly { readonly name: string; readonly sha256: string }[];

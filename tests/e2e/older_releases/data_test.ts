@@ -1,5 +1,6 @@
 /** This version can use the data of released versions: files, deletions and ids. */
 import { assert, assertEquals } from "@std/assert";
+import { lastRelease } from "../old_scripts/differences.ts";
 import { type Machine, type ServerOptions, waitForRing } from "../ring_process.ts";
 import { sha256 } from "../sample.ts";
 import { fetchStatus, readFiles, readHoldings, waitForSameFiles } from "./asking.ts";
@@ -23,7 +24,7 @@ testReleasedData("a released ring works again after its servers were upgraded to
 
 for (const server of ["first", "second"]) {
   testReleases(`a released ring works again after its ${server} server was upgraded`, async (machine, released) => {
-    await unpackData(machine, released.release);
+    await unpackData(machine, lastRelease);
     await assertRingForms(machine, server === "first" ? { second: released } : { first: released });
   });
 }

@@ -216,7 +216,8 @@ export async function makeHousehold(machine: Machine, program: readonly string[]
   await Deno.mkdir(machine.path("household"));
   const { stdout: secret } = await machine.run(["secret"], { program });
   await Deno.writeTextFile(machine.path("household/secret"), secret, { mode: 0o600 });
-  const made = await Household.start(machine, { data: "household/data", program });
+  const flags = ["--site", "/"];
+  const made = await Household.start(machine, { data: "household/data", program, flags });
   const facts = await fill(made);
   await made.server.stop("SIGTERM");
 
@@ -227,7 +228,7 @@ export async function makeHousehold(machine: Machine, program: readonly string[]
   const continued = await copy.answers(facts);
   await copy.server.stop("SIGTERM");
 
-  const empty = await Household.start(machine, { data: "empty", program });
+  const empty = await Household.start(machine, { data: "empty", program, flags });
   await empty.run("restore", "/", "--from", "household/backup");
   const notes: Notes = { ...facts, opened, continued, restored: await empty.answers(facts) };
   await Deno.writeTextFile(machine.path("household/notes.json"), JSON.stringify(notes, null, 1));
@@ -255,8 +256,10 @@ async function fill(home: Household): Promise<Facts> {
   await home.transfer("COPY", ["photos/a.jpg", "docs/a.jpg"]);
   await home.transfer("COPY", ["photos/copied/", "copied/"]);
   await home.run("move", "photos/trip/", "trip/");
+  // A file leaves its password only with a mark. The releases before 2.0.0 have set it by themselves.
+  await home.run("private", "members/leaving.txt", "members/minutes/");
   await home.transfer("MOVE", ["members/leaving.txt", "docs/leaving.txt"]);
-  await home.transfer("COPY", ["members/list.txt", "docs/list.txt"]);
+  await home.transfer("COPY", ["docs/leaving.txt", "docs/list.txt"]);
   await home.transfer("COPY", ["members/list.txt", "board/list.txt"]);
   await home.run("move", "members/minutes/", "minutes/");
   await home.run("delete", "members/gone.txt", "gone/secret.txt");

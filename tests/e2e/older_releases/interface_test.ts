@@ -7,21 +7,19 @@ import { type Machine, type ServerProcess, waitForRing } from "../ring_process.t
 import { putOverWeb, webUrl } from "../web_front.ts";
 import { testReleases } from "./release.ts";
 
-/** The fields of `/_ring/status.json` that were always `true`. The changelog lists their removal. */
+/** The fields of `ring status --json` that were constant. The changelog lists their removal. */
 const removedFields = new Set(
-  "bin changesFolders judges keepsPrivate keepsSite lines mirrors namesGains namesObjects packs pieces undoesForKeys"
-    .split(" ").map((name) => `.${name} boolean`),
+  ("bin changes changesFolders judges keepsPrivate keepsSite lines mirrors namesGains namesObjects packs pieces " +
+    "undoesForKeys bodies expectsBackups knowsComputers listsAccess listsMarked").split(" ")
+    .map((name) => `.${name} boolean`),
 );
-
-/** The changelog lists these, too. */
-const changedDefaults = new Set(["--max-file 1GiB"]);
 
 testReleases("every flag and exit code of a release still exists", async (machine, { program }) => {
   for (const topic of [[], ["server"], ["client"]]) {
     const args = [...topic, "--help"];
     const [then, now] = await Promise.all([machine.run(args, { program }), machine.run(args)]);
     assertEquals([then.code, now.code], [0, 0]);
-    assertHolds(flagsIn(now.stdout), flagsIn(then.stdout).difference(changedDefaults));
+    assertHolds(flagsIn(now.stdout), flagsIn(then.stdout));
     assertHolds(exitCodesIn(now.stdout), exitCodesIn(then.stdout));
   }
 });
@@ -50,7 +48,7 @@ testReleases(
         machine.runClient([...args("now"), "--json"]),
       ]);
       assertEquals(now.code, then.code, `${args("now").join(" ")}: ${now.stderr}`);
-      assertHolds(shapeOf(JSON.parse(now.stdout)), shapeOf(JSON.parse(then.stdout)));
+      assertHolds(shapeOf(JSON.parse(now.stdout)), shapeOf(JSON.parse(then.stdout)).difference(removedFields));
     }
   },
 );
@@ -69,7 +67,7 @@ testReleases("every HTTP route, JSON field and metric of a release still exists"
     const [then, now] = await Promise.all(servers.map((server) => fetchRoute(server, route)));
     assert(then && now);
     assertEquals([now.status, now.type], [then.status, then.type], route);
-    assertHolds(now.content, route === "_ring/status.json" ? then.content.difference(removedFields) : then.content);
+    assertHolds(now.content, then.content);
   }
 });
 

@@ -8,7 +8,6 @@
  * - `notes.json`: see {@linkcode LostNotes}.
  */
 import { assertEquals } from "@std/assert";
-import { lastRelease } from "../old_scripts/differences.ts";
 import { type Machine, type ServerProcess, waitForRing } from "../ring_process.ts";
 import { putOverWeb, webUrl } from "../web_front.ts";
 import { commandFor, unpackProgram } from "./release.ts";
@@ -36,7 +35,7 @@ export async function makeLostFiles(machine: Machine, program: readonly string[]
   await alone.stop("SIGKILL");
 
   await Deno.mkdir(machine.path("last"));
-  await unpackProgram({ directory: machine.path("last") }, lastRelease);
+  await unpackProgram({ directory: machine.path("last") });
   const damaged = await machine.startServer(["--data", "lost/damaged"], { program });
   const whole = await machine.startServer(["--data", "lost/whole", "--prev-port", "4043"], {
     program: commandFor(machine.path("last/ring.js")),

@@ -4,10 +4,11 @@
  *     deno run -A tests/e2e/older_releases/make.ts a824f753
  *
  * First add the commit to `releases` in `release.ts`. A part is never made again, as the tests would then run with
- * other data. The program stays in the archive only while `releasesWithProgram` has the release.
+ * other data. The program stays in the archive only while it is the last release.
  */
 import { cpSync, existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { lastRelease } from "../old_scripts/differences.ts";
 import { Machine, type ServerProcess, waitForRing } from "../ring_process.ts";
 import { webUrl } from "../web_front.ts";
 import { encodeName, readHoldings } from "./asking.ts";
@@ -22,9 +23,10 @@ import {
   releases,
   releasesWithDeltas,
   releasesWithHousehold,
-  releasesWithProgram,
+  releasesWithRings,
 } from "./release.ts";
 import { makeRingWithoutSite } from "./site_folder.ts";
+import { makeRings } from "./stored_rings.ts";
 
 /** A file or folder in the archives of some releases. */
 interface Part {
@@ -40,6 +42,7 @@ const parts: readonly Part[] = [
   { name: "household", of: releasesWithHousehold, make: makeHousehold },
   { name: "mirrored", of: releasesWithHousehold, make: makeMirror },
   { name: "older", of: releasesWithDeltas, make: makeOlderVersions },
+  { name: "rings", of: releasesWithRings, make: makeRings },
   { name: "lost", of: ["b001c4b7"], make: makeLostFiles },
   { name: "without_site", of: ["31be1fd9"], make: makeRingWithoutSite },
 ];
@@ -149,10 +152,11 @@ async function make(release: Release): Promise<void> {
     await make(machine, commandFor(source), content.directory);
     await Deno.rename(machine.path(name), content.path(name));
   }
-  if (!releasesWithProgram.some((kept) => kept === release)) await Deno.remove(source);
+  if (release !== lastRelease) await Deno.remove(source);
   const names = Array.from(Deno.readDirSync(content.directory), ({ name }) => name).sort();
-  // A server without the file `reserve`, which has random bytes, writes a new one.
-  await run("tar", ["--exclude=reserve*", "-czf", archive, ...names], content.directory);
+  // These files only set space aside, with random bytes. A server that lacks them writes new ones.
+  const excluded = ["reserve*", "due.bodies", "due.[01]"].map((pattern) => `--exclude=${pattern}`);
+  await run("tar", [...excluded, "-czf", archive, ...names], content.directory);
   console.log(`Wrote ${archive}, ${(await Deno.stat(archive)).size} bytes.`);
 }
 

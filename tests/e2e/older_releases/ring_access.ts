@@ -12,19 +12,37 @@ import { webUrl } from "../web_front.ts";
 /** For each address and path: the text that each reader gets, or the status of the refusal. */
 export type Readers = Readonly<Record<string, string | number>>;
 
+/** {@linkcode Belongings} as JSON. */
+export interface SavedBelongings {
+  readonly secret?: string | undefined;
+  readonly names: readonly string[];
+  readonly logins: readonly string[];
+  readonly links: readonly (readonly [query: string, address: string])[];
+}
+
 /** The secret of a ring, and all that its owner has made so far. */
 export class Belongings {
   /** Every name that a file has had. */
-  readonly names = new Set<string>();
+  readonly names: Set<string>;
   /** The logins of visitors and keys. */
-  readonly logins = new Set(["grace:hopper", "alan:turing"]);
+  readonly logins: Set<string>;
   /** The addresses of share links, by their queries. */
-  readonly links = new Map<string, string>();
+  readonly links: Map<string, string>;
   readonly secret: string | undefined;
 
-  constructor(readonly machine: Machine, { hasSecret = true } = {}) {
-    this.secret = hasSecret ? Secret.generate() : undefined;
-    if (this.secret !== undefined) Deno.writeTextFileSync(machine.path("secret"), this.secret, { mode: 0o600 });
+  constructor(readonly machine: Machine, { secret, names, logins, links }: SavedBelongings) {
+    [this.secret, this.names, this.logins, this.links] = [secret, new Set(names), new Set(logins), new Map(links)];
+    if (secret !== undefined) Deno.writeTextFileSync(machine.path("secret"), secret, { mode: 0o600 });
+  }
+
+  /** Those of a new ring. */
+  static create(machine: Machine, { hasSecret = true } = {}): Belongings {
+    const secret = hasSecret ? Secret.generate() : undefined;
+    return new Belongings(machine, { secret, names: [], logins: ["grace:hopper", "alan:turing"], links: [] });
+  }
+
+  get saved(): SavedBelongings {
+    return { secret: this.secret, names: [...this.names], logins: [...this.logins], links: [...this.links] };
   }
 
   get flags(): readonly string[] {

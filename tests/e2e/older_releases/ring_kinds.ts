@@ -1,4 +1,4 @@
-/** The kinds of rings that the last release has written, for `readers_test.ts`. */
+/** The kinds of rings that releases have written (`stored_rings.ts`). A change of `write` outdates the stored answers. */
 import type { Access } from "./ring_access.ts";
 
 /** A kind of ring. Each file has its first name as its text. */
@@ -47,6 +47,7 @@ async function addGuests(ring: Access, top: string): Promise<void> {
 /** The kinds, by their descriptions. */
 export const ringKinds: Readonly<Record<string, RingKind>> = {
   "a public ring with marks, exceptions, passwords and ACLs": {
+    flags: ["--site", "/"],
     async fill(ring) {
       await ring.deploy(site, { headers });
       await ring.put("photos/a.jpg", "photos/poster.jpg", "photos/trip/b.jpg", "photos/family/c.jpg");
@@ -56,7 +57,6 @@ export const ringKinds: Readonly<Record<string, RingKind>> = {
       await ring.run("public", "photos/poster.jpg");
       await ring.send({ method: "DELETE", target: "/old/" });
       await ring.transfer("COPY", ["photos/a.jpg", "docs/a.jpg"]);
-      await ring.transfer("COPY", ["members/list.txt", "docs/list.txt"]);
       await ring.putOverS3("vault");
       await ring.putOverS3("vault/closed.txt");
       await ring.putOverS3("vault/open.txt", publicRead);
@@ -84,14 +84,20 @@ export const ringKinds: Readonly<Record<string, RingKind>> = {
   },
 
   "a public ring with a Terraform state and a restic repository at public paths": {
+    flags: ["--site", "/"],
     async fill(ring) {
       await ring.put("index.html");
+      await ring.run("private", "open/", "closed/");
       for (const folder of ["open/", "closed/"]) {
         await ring.send({ method: "POST", target: `/${folder}?create=true` });
         await ring.post(folder + resticKey);
         await ring.post(`${folder}config`);
       }
-      for (const name of ["open.tfstate", "closed.tfstate"]) await ring.post(name, stateOf(name));
+      for (const name of ["open.tfstate", "closed.tfstate"]) {
+        // The move gives the new name a private mark.
+        await ring.post(`closed/${name}`, stateOf(name));
+        await ring.transfer("MOVE", [`closed/${name}`, name]);
+      }
       await ring.run("public", "open/", "open.tfstate");
     },
     open: ["index.html", "open.tfstate", "open/config", `open/${resticKey}`],
@@ -133,6 +139,28 @@ export const ringKinds: Readonly<Record<string, RingKind>> = {
       await ring.transfer("MOVE", [`www/${tag}.html`, `${tag}.txt`]);
       await ring.deploy([...site, `deployed-${tag}.html`], { headers, to: "www/" });
     },
+  },
+
+  "a public ring with a password for a path with a final slash": {
+    flags: ["--site", "/"],
+    async fill(ring) {
+      const headers = "/staff/\n  Basic-Auth: grace:hopper\n/staff/board/*\n  Basic-Auth: alan:turing\n";
+      const staff = ["staff/index.html", "staff/list.txt", "staff/board/budget.txt", "staff/vault/key.txt"];
+      await ring.deploy(["index.html", "staffroom.txt", ...staff], { headers });
+      await ring.run("private", "staff/vault/");
+    },
+    open: ["index.html", "staffroom.txt"],
+    write: (ring, tag) => ring.put(`${tag}.html`, `staff/board/${tag}.txt`),
+  },
+
+  "a public ring with a private folder": {
+    flags: ["--site", "/"],
+    async fill(ring) {
+      await ring.put("index.html", "docs/manual.txt", "photos/a.jpg");
+      await ring.run("private", "photos/");
+    },
+    open: ["docs/manual.txt", "index.html"],
+    write: (ring, tag) => ring.put(`${tag}.html`, `photos/${tag}.jpg`),
   },
 
   "a ring without a secret": {

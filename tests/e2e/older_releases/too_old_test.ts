@@ -1,15 +1,15 @@
-/** The gate, with the program of 1.2.0: its servers and those of this release are never in one ring. */
+/** The gate, with a stub for 1.4.0: its servers and those of this release are never in one ring. */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { hash } from "node:crypto";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Machine, ringCommand, type ServerProcess } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
-import { commandFor, programIn, unpackProgram } from "./release.ts";
+import { commandFor, programIn, unpackProgram, unpackTooOldStub } from "./release.ts";
 
 const refusal =
-  /runs ring 1\.2\.0, which is too old .* Keep ring 1\.2\.0 on this machine, or install it again; 1\.4\.0/;
-const request = /runs ring 1\.2\.0, which is too old for its ring\. Install ring \d/;
+  /runs ring 1\.4\.0, which is too old .* Keep ring 1\.4\.0 on this machine, or install it again; 2\.0\.0/;
+const request = /runs ring 1\.4\.0, which is too old for its ring\. Install ring \d/;
 
 /** The servers of one ring, which are named by their ports. Each may run either program. */
 class Servers {
@@ -18,12 +18,12 @@ class Servers {
   private constructor(readonly machine: Machine) {}
 
   static async create(machine: Machine): Promise<Servers> {
-    await unpackProgram(machine, "bf8c8f81");
+    await unpackTooOldStub(machine);
     await Deno.writeTextFile(machine.path("secret"), Secret.generate(), { mode: 0o600 });
     return new Servers(machine);
   }
 
-  /** Starts a server of 1.2.0, without waiting. */
+  /** Starts a server of 1.4.0, without waiting. */
   old(port: number, ...flags: readonly string[]): ServerProcess {
     return this.machine.spawnServer(this.#flags(port, flags), { program: programIn(this.machine) });
   }
@@ -33,7 +33,7 @@ class Servers {
     return this.machine.spawnServer(this.#flags(port, flags));
   }
 
-  /** Starts two servers of 1.2.0, at 4043 and 4044. The second one gets the flags. */
+  /** Starts two servers of 1.4.0, at 4043 and 4044. The second one gets the flags. */
   async oldPair(...flags: readonly string[]): Promise<[ServerProcess, ServerProcess]> {
     const first = this.old(4043);
     await first.waitForLine(/^ring /);
@@ -86,7 +86,7 @@ testServers("a refused upgrade changes no data, and the old servers go on", asyn
   const { code, stderr } = await servers.check(4044);
   assertMatch(stderr, refusal);
   assertEquals(code, 1);
-  assertMatch((await servers.ask(4043, "status")).stderr, /runs ring 1\.2\.0, which is too old for this program/);
+  assertMatch((await servers.ask(4043, "status")).stderr, /runs ring 1\.4\.0, which is too old for this program/);
 
   // After a kill, the list of members is only in the log of the database.
   await second.stop("SIGKILL");
@@ -108,7 +108,7 @@ testServers("stopped servers upgrade directly, and one that was off is stopped u
     program: programIn(servers.machine),
   });
   for (const server of pair) await server.stop("SIGTERM");
-  assertMatch((await servers.check(4043)).stdout, /^unasked \S+:4044: it does not answer, and needs 1\.4\.0/m);
+  assertMatch((await servers.check(4043)).stdout, /^unasked \S+:4044: it does not answer, and needs 2\.0\.0/m);
   let upgraded = servers.next(4043);
   await upgraded.waitForLine(/^ring /);
   await assertStops(servers.old(4044), request);
@@ -125,7 +125,7 @@ testServers("stopped servers upgrade directly, and one that was off is stopped u
   assertEquals(upgraded.lines.filter((line) => line.startsWith("ring ") && line.includes(":4044")), []);
   const status = await eventually(async () => {
     const { stdout } = await servers.ask(4043, "status");
-    return /:4044 runs ring 1\.2\.0, which is too old/.test(stdout) && stdout;
+    return /:4044 runs ring 1\.4\.0, which is too old/.test(stdout) && stdout;
   });
   assertMatch(status, /:4044 +too old/);
   assertEquals([status.includes("forget"), status.includes(":4045")], [false, false], status);
@@ -145,12 +145,12 @@ testServers("a lone server upgrades directly", async (servers) => {
   assertStringIncludes((await servers.ask(4043, "status")).stdout, "All is well");
 });
 
-testServers("a newcomer learns from a server of 1.4.0 that a hidden member is too old", async (servers) => {
+testServers("a newcomer learns from a server of 2.0.0 that a hidden member is too old", async (servers) => {
   const { machine } = servers;
   const [first, hidden] = await servers.oldPair("--hidden");
   await first.stop("SIGTERM");
   await Deno.mkdir(machine.path("last"));
-  await unpackProgram({ directory: machine.path("last") }, "bd75c9a2");
+  await unpackProgram({ directory: machine.path("last") });
   const flags = ["--port", "4043", "--secret-file", "secret", "--name", "last"];
   const last = machine.spawnServer(flags, { program: commandFor(machine.path("last/ring.js")) });
   await untilJoined([last, hidden]);
@@ -159,7 +159,7 @@ testServers("a newcomer learns from a server of 1.4.0 that a hidden member is to
   await assertStops(newcomer, refusal);
   assert(!newcomer.isListening);
 
-  // The last server that is too old may skip 1.4.0.
+  // The last server that is too old may skip 2.0.0.
   assertEquals((await servers.check(4044)).code, 0);
   await hidden.stop("SIGTERM");
   await untilJoined([last, servers.next(4044)]);

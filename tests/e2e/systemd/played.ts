@@ -9,7 +9,7 @@ import { builtReach } from "../../../lib/build/permissions.ts";
 import { makeProgramFiles } from "../../../lib/build/program_files.ts";
 import { TempDirectory } from "../../support/temp_directory.ts";
 import { runCommand } from "../../tools/chaos/command.ts";
-import { unpackProgram } from "../older_releases/release.ts";
+import { unpackProgram, unpackTooOldStub } from "../older_releases/release.ts";
 import {
   backUpWithoutDisk,
   backUpWithoutServer,
@@ -265,18 +265,18 @@ Deno.test("the owner hears of a closed port, and not of a reboot or an upgrade",
   await watchSite({ rented, home, away }, { town, deb });
 });
 
-Deno.test("apt keeps the package of 1.2.0 while another such server runs", async (t) => {
+Deno.test("apt keeps the package of 1.4.0 while another such server runs", async (t) => {
   using folder = new TempDirectory();
-  await unpackProgram({ directory: folder.path }, "bf8c8f81");
+  await unpackTooOldStub({ directory: folder.path });
   await using town = await Town.open();
   const { deb, add } = await buildPackage(town, folder);
   const [rented, home] = [await add("rented", "203.0.113.7"), await add("home", "192.168.1.10")];
   await Promise.all([rented, home].map(async (machine) => {
-    // The package of 1.2.0: the same layout, with its program.
+    // The package of 1.4.0: the same layout, with a stub for its program.
     await machine.put(`${folder.path}/ring.js`, "/home/ada/ring.js");
     await machine.type(
       `dpkg-deb -R ${deb} old && rm old/DEBIAN/{preinst,md5sums} && cp ring.js old/usr/lib/ring/old.js &&
-      sed -i 's/^Version: .*/Version: 1.2.0/' old/DEBIAN/control &&
+      sed -i 's/^Version: .*/Version: 1.4.0/' old/DEBIAN/control &&
       sed -i 's|^run .*|DENO_DIR=/dev/null/deno exec /usr/lib/ring/deno run -qA --unstable-net /usr/lib/ring/old.js "$@"|' \\
         old/usr/bin/ring && dpkg-deb --root-owner-group -Znone -b old old.deb && sudo apt install -y ./old.deb`,
     );
@@ -291,10 +291,10 @@ Deno.test("apt keeps the package of 1.2.0 while another such server runs", async
 
   await t.step("it refuses on both sides of the router", async () => {
     for (const [machine, other] of [[rented, "home"], [home, "rented"]] as const) {
-      await machine.until(`[ "$(sudo ring status --json | grep -o '"version":"1.2.0"' | wc -l)" = 3 ]`);
+      await machine.until(`[ "$(sudo ring status --json | grep -o '"version":"1.4.0"' | wc -l)" = 3 ]`);
       const before = await machine.type(state);
       const { code, output } = await machine.tryTyping(install);
-      assertStringIncludes(output, `${other} runs ring 1.2.0, which is too old`);
+      assertStringIncludes(output, `${other} runs ring 1.4.0, which is too old`);
       assertEquals([code === 0, await machine.type(state)], [false, before]);
     }
     await isServed();
@@ -303,7 +303,7 @@ Deno.test("apt keeps the package of 1.2.0 while another such server runs", async
   await t.step("the new program finds the server behind the router, too", async () => {
     const { output } = await rented.tryTyping(`dpkg-deb -x ${deb} new &&
       sudo new/usr/lib/ring/deno run -A new/usr/lib/ring/start.js upgrade --check --data /var/lib/ring/ring-data/4043`);
-    assertStringIncludes(output, "home runs ring 1.2.0, which is too old");
+    assertStringIncludes(output, "home runs ring 1.4.0, which is too old");
   });
 
   await t.step("a hidden server that was off is stopped, until it has the new package", async () => {
@@ -312,7 +312,7 @@ Deno.test("apt keeps the package of 1.2.0 while another such server runs", async
     await rented.type(install);
     await home.boot();
     await home.until("sudo journalctl -u ring | grep 'too old for its ring'");
-    const status = await rented.until("sudo ring status | grep -A9 'home runs ring 1.2.0, which is too old'");
+    const status = await rented.until("sudo ring status | grep -A9 'home runs ring 1.4.0, which is too old'");
     assert(!status.includes("forget"), status);
     await isServed();
     await home.type(install);
@@ -320,9 +320,9 @@ Deno.test("apt keeps the package of 1.2.0 while another such server runs", async
   });
 });
 
-Deno.test("a lone service of 1.2.0 with the unit of a824f753 is upgraded, and gets the new units", async (t) => {
+Deno.test("a lone service of the last release with the unit of a824f753 is upgraded, and gets the new units", async (t) => {
   using folder = new TempDirectory();
-  await unpackProgram({ directory: folder.path }, "bf8c8f81");
+  await unpackProgram({ directory: folder.path });
   await writeSelfExtracting({ files, runtime: Deno.execPath(), output: `${folder.path}/new` });
   await using town = await Town.open();
   const machine = await town.add("old", "203.0.113.9");

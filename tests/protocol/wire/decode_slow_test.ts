@@ -12,8 +12,6 @@ import {
 } from "../../../lib/protocol/wire/messages.ts";
 import { ProtocolError } from "../../../lib/protocol/wire/protocol_error.ts";
 import { InvariantError } from "../../../lib/ring/assert.ts";
-import type { StatusAnswer } from "../../../lib/protocol/requests.ts";
-import { messageForLastRelease, statusForLastRelease } from "../../../lib/protocol/wire/last_release.ts";
 import { emptySha256, pageRecordsMax } from "../../../lib/ring/file_record.ts";
 import { membersMax } from "../../../lib/ring/membership/member.ts";
 import { visitsMax } from "../../../lib/ring/message.ts";
@@ -28,14 +26,10 @@ interface Case {
   readonly value: JsonObject;
 }
 
-const unread = [messageForLastRelease({ type: "CHECK" }), statusForLastRelease({} as StatusAnswer)]
-  .flatMap(Object.keys).filter((key) => key !== "type");
-
 function parse(frame: Uint8Array): JsonObject {
   const value: unknown = JSON.parse(new TextDecoder().decode(frame.subarray(4)));
   assert(isJsonObject(value));
-  // No decoder reads the fields that are sent only for the last release.
-  return Object.fromEntries(Object.entries(value).filter(([key]) => !unread.includes(key)));
+  return value;
 }
 
 function sizeOf(value: JsonObject): number | undefined {

@@ -47,11 +47,3 @@ Deno.test("the log names a hidden server by its address in its own network", () 
     "192.168.1.10:4043 is dead",
   ]);
 });
-
-Deno.test("the list does not contain which servers are full, so it stays equal to the lists of older servers", () => {
-  const server = inRing("B");
-  const { list } = server;
-  server.step({ type: "room", isFull: true });
-  assertEquals([server.list, server.own], [list, memberOf("A")]);
-  assertEquals(fullOnes(server), [nameOf(idOf("A"))]);
-});

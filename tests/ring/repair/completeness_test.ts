@@ -95,20 +95,13 @@ Deno.test("a lack ends when the other server returns, and its files arrive", () 
   assertEquals([stateOf(server), last(server.effectsOf("save")).completeness], ["complete", undefined]);
 });
 
-Deno.test("a source that only counts its missing files, as 1.4.0 does, makes their holder unknown", () => {
-  const source = leftWithPart();
-  source.learn("C", memberOf("C", { status: "joining" }));
-  compare(source, "C");
-  const { lacks = [] } = last(source.sent("PAGE"));
-  const server = returning(memberOf("B", { status: "forgotten" }), memberOf("C"));
-  pageWith(server, "C", { lacks });
-  assertEquals(stateOf(server), "B: unknown");
-});
-
 Deno.test("a server does not take over the lack of files that it has itself", () => {
   for (const [lackedHere, state] of [[5, "B: 0"], [7, "B: 0"], [3, "B: unknown"]] as const) {
     const server = returning(dead("B"), memberOf("C"));
-    pageWith(server, "C", { lacks: [{ id: idOf("B"), files: 5 }, { id: idOf("A"), files: lackedHere }] });
+    const lacks = [{ id: idOf("B"), files: 5 }, { id: idOf("A"), files: lackedHere }];
+    pageWith(server, "C", { lacks, named: [idOf("B"), idOf("A")] });
+    // The source has lost the names of B before it sends its due records.
+    pageWith(server, "C", { due: [] });
     assertEquals(stateOf(server), state);
   }
 });

@@ -2,7 +2,6 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { cpSync } from "node:fs";
 import { moveFiles } from "../../../lib/cli/files/move.ts";
-import { RingClient } from "../../../lib/client/client.ts";
 import { PrivateDue } from "../../../lib/ring/repair/private_due.ts";
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
 import { startServer } from "../../../lib/server/server.ts";
@@ -267,19 +266,4 @@ testWithServers("the backup of an earlier release, without stamps, is safe, too"
   await owner.run("delete deleted");
   await owner.run("backup ~/b");
   assertEquals(await textsIn(owner, "b"), { changed: "2", added: "2" });
-});
-
-testWithoutSite("an older server cannot know that it has everything", async (owner) => {
-  using _ = replaceMethod(RingClient.prototype, "status", (status) =>
-    async function (this: RingClient) {
-      const { completeness: _, ...older } = await status.call(this);
-      return older;
-    });
-  await put(owner, { collected: "1", deleted: "1", same: "1" });
-  assertMatch((await owner.run("backup ~/b")).output, /^(got .*\n){3}.*unchanged\n$/);
-  await owner.run("delete collected");
-  await owner.run("gc");
-  await owner.run("delete deleted");
-  await owner.run("backup ~/b");
-  assertEquals(await textsIn(owner, "b"), { collected: "1", same: "1" });
 });

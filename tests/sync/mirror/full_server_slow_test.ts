@@ -1,6 +1,5 @@
 /** Mirrors at a server that is full, and so lacks files. */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { RingClient } from "../../../lib/client/client.ts";
 import { PrivateDue } from "../../../lib/ring/repair/private_due.ts";
 import { exists } from "../../../lib/sync/folder/write_file.ts";
 import { MissingUploads } from "../../../lib/sync/mirror/act/missing_uploads.ts";
@@ -43,22 +42,6 @@ for (const client of ["the secret", "a key"]) {
     await untilHere(owner, ["plan.txt", large("Friday")]);
   });
 }
-
-testAtSmallServer(
-  "a starting mirror ignores the digest of a full server of 1.3.0, which never changes",
-  async (owner) => {
-    await putAtHome(owner, { "Notes/plan.txt": large("Monday") });
-    await untilRented(owner, "joining");
-    using _ = replaceMethod(RingClient.prototype, "status", (status) =>
-      async function (this: RingClient, ...options) {
-        return { ...await status.apply(this, options), mirrorDigest: "0".repeat(64) };
-      });
-    await owner.mirrorOnce(line);
-    await putAtHome(owner, { "Notes/plan.txt": large("Tuesday") });
-    await owner.mirrorOnce(line);
-    assertEquals(Deno.readTextFileSync(owner.path("Notes/plan.txt")).trim(), "Tuesday");
-  },
-);
 
 testAtSmallServer("a mirror sends a file to another server if its own has no space", async (owner) => {
   owner.save({ "Notes/a.txt": large("a") });

@@ -34,12 +34,10 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map(
     "conversions": "runtime/log.ts server web files storage protocol ring",
     "conversions/store_formats.ts": "storage ring",
     "conversions/mirror_state.ts": "",
-    "conversions/mirror_units.ts": "",
     "library": "runtime/system sync client protocol ring",
     "page": "page/shared albums status protocol",
     "page/shared": "",
-    "cli":
-      "conversions/mirror_units.ts runtime/log.ts runtime/system sync status status/traffic files/photos client library teaching/grade " +
+    "cli": "runtime/log.ts runtime/system sync status status/traffic files/photos client library teaching/grade " +
       "teaching/lab server web files storage protocol ring",
     "cli/start": "runtime/system ring",
     "simulator": "storage protocol ring",

@@ -118,7 +118,7 @@ testWithNet("the metrics count the problems of each kind, and have the copies on
   site.backend.knownHealth = { problems, dismissed: 0, servers: [] };
   assertEquals(
     await samplesOf("ring_problems"),
-    [...problemKinds, "unknown", "partial"].map((kind) => [`ring_problems{kind="${kind}"}`, kind === "gone" ? 2 : 0]),
+    problemKinds.map((kind) => [`ring_problems{kind="${kind}"}`, kind === "gone" ? 2 : 0]),
   );
   assertEquals(await samplesOf("ring_least_copies"), []);
 });

@@ -12,7 +12,6 @@ import type { Files } from "../../../files/backend.ts";
 import { handleFor } from "../../../files/client_changes.ts";
 import { lineOfStep } from "../../../protocol/change_list.ts";
 import { commandId } from "../../../protocol/records/command_id.ts";
-import { findUpgradeNeed } from "../../../protocol/wire/last_release.ts";
 import { isLive } from "../../../ring/membership/member.ts";
 import { stampMillis, stampOwner } from "../../../ring/stamp.ts";
 import { logger } from "../../../runtime/log.ts";
@@ -103,9 +102,7 @@ export class DeployMerges implements Job {
     const [backend, since] = [this.#backend, this.#changes.deploys.deployed];
     const [target, live] = [heads[0], liveOf(deploys)];
     if (target === undefined || live === undefined || await backend.past.findLack() !== undefined) return;
-    // A deploy at a server of 1.4.0 has no record, and may need the files of the loser.
-    const isMixedRing = findUpgradeNeed(backend.status().members) !== undefined;
-    const steps = isMixedRing ? [] : await planRollback(backend, { target, deploys, isMerge: true });
+    const steps = await planRollback(backend, { target, deploys, isMerge: true });
     if (heads.length === 1 && !("status" in steps) && steps.length === 0) return void this.#ended.add(key);
     const deploy = { folder: target.folder, since, shows: live.stamp, parents: heads.map(({ stamp }) => stamp) };
     const origin = { by: "ring", command: commandId(Date.now()), what: `publish ${live.id}`, isMerge: true } as const;

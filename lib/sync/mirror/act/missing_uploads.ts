@@ -25,9 +25,6 @@ const retryMsMax = 300_000;
 /** How long a server may take to store a file whose content has arrived, in milliseconds. */
 const storingMs = 5000;
 
-/** The pause before a content that has arrived is sent again, in milliseconds. Servers of 1.4.0 only stage it. */
-const resendMs = 3_600_000;
-
 /** A missing file that the folder has. */
 interface HeldFile {
   readonly name: string;
@@ -133,7 +130,7 @@ export class MissingUploads {
 
   #noteAttempt({ name, content: { stamp } }: HeldFile, { hasArrived }: Pick<Attempt, "hasArrived">): void {
     const { pauseMs: lastMs = 0 } = this.#attempts.get(name) ?? {};
-    const pauseMs = hasArrived ? resendMs : Math.min(Math.max(2 * lastMs, retryMsMin), retryMsMax);
+    const pauseMs = Math.min(Math.max(2 * lastMs, retryMsMin), retryMsMax);
     this.#attempts.set(name, { stamp, at: this.#parts.clock.now(), pauseMs, hasArrived });
   }
 }

@@ -65,7 +65,7 @@ testWithoutSite("a mirror is listed while it runs and afterwards, outside the hi
   using _ = await connect(owner);
   const { json } = await owner.run("status");
   assertEquals([json.mirroredFolders, json.mirrorEvents].map((list) => Object(list).length), [1, 1]);
-  assertEquals([json.files, json.mirrors], [0, true]);
+  assertEquals(json.files, 0);
   await owner.context().ask(async (client) => {
     assertEquals(await Array.fromAsync(client.log()), []);
     assertEquals((await client.status()).mirrorDigest, digest);

@@ -1,4 +1,4 @@
-/** The log of sent problems, also beside older releases. */
+/** The log of sent problems, also in the files of older releases. */
 import { assert, assertEquals } from "@std/assert";
 import { sentEntriesMax } from "../../../../lib/protocol/health.ts";
 import {
@@ -29,9 +29,9 @@ Deno.test("an all-clear ends its alarm, even if its server's clock is behind", (
   assertEquals(toldOf(mergeLogs(alarm, withMessage(alarm, { told: {}, date: 5 }))), {});
 });
 
-Deno.test("the open problems of a shared file without a log stay sent, and are written to both fields", () => {
+Deno.test("the open problems of a shared file without a log stay sent", () => {
   const file = { told: { b: sentAt(900) } };
   const written = fieldsWith(file, alarm) ?? {};
   assertEquals(toldOf(logIn(written)), { a: sentAt(1000), b: sentAt(900) });
-  assertEquals([written.told, fieldsWith(written, alarm)], [toldOf(logIn(written)), undefined]);
+  assertEquals(fieldsWith(written, alarm), undefined);
 });

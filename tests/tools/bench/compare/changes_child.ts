@@ -3,7 +3,6 @@ import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { ifFound } from "../../../../lib/storage/system/data_directory.ts";
 import { MirroredFolder } from "../../../e2e/mirror/mirrored_folder.ts";
-import { lastRelease } from "../../../e2e/old_scripts/differences.ts";
 import { programIn, unpackProgram } from "../../../e2e/older_releases/release.ts";
 import { Machine } from "../../../e2e/ring_process.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -142,7 +141,7 @@ async function startRing(
   { isRelease }: { readonly isRelease: boolean },
 ): Promise<Folders> {
   const machine = stack.use(await Machine.create());
-  if (isRelease) await unpackProgram(machine, lastRelease);
+  if (isRelease) await unpackProgram(machine);
   const options = isRelease ? { program: programIn(machine) } : {};
   const data = [machine.path("one"), machine.path("two")] as const;
   const one = await machine.startServer(["--data", data[0]], options);
