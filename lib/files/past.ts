@@ -57,8 +57,8 @@ export interface Past {
   openBody(sha256: string): BodyReader | undefined;
   /** The next names after `after`, each with all its {@linkcode versions}. `next` is present if there are more. */
   filesAfter(query: { readonly prefix: string; readonly after: string }): PastFiles;
-  /** The state of a file at a time, in milliseconds since 1970. */
-  fileAt(name: string, at: number): PastFile;
+  /** The state of a file at a time, in milliseconds since 1970. A caller that has its `records` saves a read. */
+  fileAt(name: string, at: number, known?: { readonly records: readonly FileRecord[] }): PastFile;
   log(request: LogRequest): Promise<LogAnswer>;
   planUndo(request: UndoRequest & Undoer, client: string): Promise<PlanAnswer>;
   planRestore(request: RestoreRequest): Promise<PlanAnswer>;

@@ -18,7 +18,7 @@ import type {
   LoggedCommand,
   StatusAnswer,
 } from "./requests.ts";
-import type { ListedDeploy, ListedPreview } from "./wire/deploy_messages.ts";
+import type { ListedDeploy, ListedPreview, RollbackAnswer } from "./wire/deploy_messages.ts";
 
 /** JSON leaves out a field that is `undefined`. */
 type Maybe<Fields> = { [Name in keyof Fields]?: Fields[Name] | undefined };
@@ -38,7 +38,7 @@ export interface Replies {
   "audiences.json": { audiences: readonly PlaceAudience[] };
   "protected.json": Maybe<{ largest: { place: string; bytes: number; areDeleted: boolean; upTo: string } }>;
   "deleted.json": Part<Record<"files" | "others" | "folders", readonly Deleted[]>> & Maybe<{ earlier: string }>;
-  "empty": Part<{ purged: number; skipped: readonly string[] }>;
+  "empty": Part<{ purged: number; skipped: readonly string[]; deploys?: readonly string[] | undefined }>;
   "end-login": { id: string };
   "extend": { name: string; until: number | undefined };
   "files.json": Part<{ files: readonly Omit<FolderEntry, "type">[] }>;
@@ -63,6 +63,7 @@ export interface Replies {
   "publish":
     & { id: string; files: number }
     & Maybe<{ copies: number; deleted: number; planned: PlannedNames }>
+    & Pick<RollbackAnswer, "purged" | "kept">
     & VerdictCounts;
   "relink": { name: string };
   /** The restore of one version. Its dry run, and that of a folder, answer as an undo does. */

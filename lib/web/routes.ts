@@ -210,7 +210,7 @@ export const routes: readonly Route[] = [
     forKeys: (_, request) => !paramsOf(request).has("at"),
   },
   { path: "_ring/undelete", ...action(undelete, { hasDryRun: true }), forKeys: (key) => !key.isLink },
-  { path: "_ring/empty", ...adminAction(empty) },
+  { path: "_ring/empty", ...adminAction(empty, { hasDryRun: true }) },
   {
     path: "_ring/judge",
     ...action(judgeTransfer, { hasDryRun: true }),

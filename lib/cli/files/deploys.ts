@@ -30,7 +30,12 @@ async function listDeploys(context: CommandContext, prefix: string): Promise<Out
   const rows = [
     ...previews.map((preview) => ({ ...preview, state: `preview ${preview.name ?? ""}`.trim() })),
     ...deploys.map(({ computer, by, what, label, ...deploy }) => (
-      { ...deploy, by: computer ?? by, label: label ?? what, state: deploy.isLive ? "live" : "" }
+      {
+        ...deploy,
+        by: computer ?? by,
+        label: label ?? what,
+        state: deploy.isLive ? "live" : deploy.isGone ? "gone" : "",
+      }
     )),
   ];
   const cells = rows.map((
@@ -46,8 +51,9 @@ async function listDeploys(context: CommandContext, prefix: string): Promise<Out
   return { json: { deploys, previews } };
 }
 
-function deployJson({ made, isLive, ...deploy }: ListedDeploy, status: StatusAnswer) {
-  return { ...deploy, made: new Date(made), isLive: isLive === true, url: isLive && urlOf(deploy.folder, status) };
+function deployJson({ made, isLive, isGone, ...deploy }: ListedDeploy, status: StatusAnswer) {
+  const state = { isLive: isLive === true, isGone: isGone === true };
+  return { ...deploy, made: new Date(made), ...state, url: isLive && urlOf(deploy.folder, status) };
 }
 
 function previewJson({ id, alias, made, until, ...preview }: ListedPreview, status: StatusAnswer) {

@@ -1,5 +1,6 @@
 /** `ring publish` of a deploy: makes the files of a site as they were then. The server plans and makes the change. */
 import type { RingClient } from "../../client/client.ts";
+import { describeOthers } from "../../protocol/deploy_sentences.ts";
 import type { CountedFiles, RollbackAnswer } from "../../protocol/requests.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
@@ -23,6 +24,7 @@ export async function rollBack(
   const opensNew = status.site !== undefined;
   if (dryRun) {
     const json = printChanges(context, { id, answer: plan, dryRun });
+    for (const line of describeOthers(plan)) context.warn(line);
     await warnKeyOfOlderHeaders(context, plan.put.names);
     return { json: { ...json, dryRun, ...reportVerdict(context, { ...verdict, opensNew }) } };
   }
@@ -33,6 +35,7 @@ export async function rollBack(
   const [places, ruled] = hasAllNames ? [names, ruledFolders(files)] : [[folder], [folder]];
   // No question comes before a refusal.
   if (verdict.refusal === undefined) {
+    for (const line of describeOthers(plan)) context.warn(line);
     confirmReaders(context, verdict, { yes });
     await confirmExempted(context, { files, status, yes, judge: () => Promise.resolve(verdict) });
   }
@@ -71,5 +74,6 @@ function printChanges(
   const summary = put.count + deleted.count === 0 ? "the site has these files already" : counts + servers;
   context.print(`${id}${label === undefined ? "" : ` (${label})`}: ${summary}`);
   const files = { files: put.names.map((name) => ({ name })), deleted: deleted.names };
-  return { id, folder, label, ...files, putCount: put.count, deletedCount: deleted.count, copies, stamp };
+  const others = { purged: answer.purged?.names, kept: answer.kept?.names, keptCount: answer.kept?.count };
+  return { id, folder, label, ...files, ...others, putCount: put.count, deletedCount: deleted.count, copies, stamp };
 }

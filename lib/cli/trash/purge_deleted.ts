@@ -1,6 +1,7 @@
 /** `ring purge --deleted` and `--older`, which never delete a file (`lib/files/trash/empty_trash.ts`). */
 import type { EmptyOptions } from "../../client/options.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
+import { describeEnding, findEnding } from "../../protocol/deploy_sentences.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isFolderName, namesText } from "../../protocol/records/name.ts";
 import { type PurgedName, sizesOfPurged } from "../../protocol/wire/trash_messages.ts";
@@ -19,6 +20,7 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
   const prefix = await context.askPast((client) => findPlace(client, name));
   let result = await emptyAll(context, { prefix, totalFiles: Infinity });
   const { others } = await readTrash(context, { command: "purge", prefix });
+  const endedDeploys = await warnOfEnding(context, result.deploys);
   // Files that are deleted during the question stay in the trash.
   const upTo = [...result.purged, ...result.folders].map(({ stamp }) => stamp).sort().at(-1);
   if (upTo !== undefined && !dryRun) {
@@ -52,7 +54,7 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
     context.warn("Each such name is too long, or also has versions of another file: see `ring versions NAME`");
   }
   const files = purged.map(({ stamp: _, ...file }) => file);
-  return { json: { name, ...(dryRun && { dryRun }), files, skipped, others: left.map(deletedJson) } };
+  return { json: { name, ...(dryRun && { dryRun }), files, skipped, endedDeploys, others: left.map(deletedJson) } };
 }
 
 /** Purges the older versions of a file, or of all files in a folder. */
@@ -65,6 +67,7 @@ export async function purgeOlder(context: CommandContext, { name, yes, dryRun }:
     return `${countText(sizes.length, "older version")} (${sizeText(sizes.reduce((sum, size) => sum + size, 0))})`;
   };
   let result = await emptyAll(context, { prefix, older: true, totalFiles: Infinity });
+  const endedDeploys = await warnOfEnding(context, result.deploys);
   // Files that are replaced during the question keep their versions.
   const upTo = result.purged.map(({ stamp }) => stamp).sort().at(-1);
   if (upTo !== undefined && !dryRun) {
@@ -82,28 +85,45 @@ export async function purgeOlder(context: CommandContext, { name, yes, dryRun }:
   for (const file of purged) context.print(`${dryRun ? "would purge" : "purged"} ${describe([file])} of ${file.name}`);
   context.print(`${describe(purged)} ${dryRun ? "to purge" : "purged"}`);
   if (skipped.length > 0) context.warn(`Not purged, as the names are too long${namesText(skipped)}`);
-  return { json: { name, ...(dryRun && { dryRun }), files: purged.map(({ stamp: _, ...file }) => file), skipped } };
+  const files = purged.map(({ stamp: _, ...file }) => file);
+  return { json: { name, ...(dryRun && { dryRun }), files, skipped, endedDeploys } };
+}
+
+/** Names the deploys that a purge ends, and returns their IDs. `ids` may also have some that have ended before. */
+async function warnOfEnding(context: CommandContext, ids: ReadonlySet<string>): Promise<readonly string[]> {
+  if (ids.size === 0) return [];
+  const ending = findEnding((await context.askPast((client) => client.deploys())).deploys, ids);
+  const warning = describeEnding(ending);
+  if (warning !== undefined) context.warn(warning);
+  return ending.map(({ id }) => id);
 }
 
 function countDeleted(count: number): string {
   return countText(count, "deleted file");
 }
 
+/** All pages of an answer. */
+interface Emptied extends Readonly<Record<"purged" | "folders", readonly PurgedName[]>> {
+  readonly skipped: readonly string[];
+  readonly deploys: ReadonlySet<string>;
+}
+
 /** Collects all pages, and shows the progress. */
 async function emptyAll(
   context: CommandContext,
   { totalFiles, ...options }: EmptyOptions & { readonly totalFiles: number },
-): Promise<Readonly<Record<"purged" | "folders", readonly PurgedName[]>> & { readonly skipped: readonly string[] }> {
+): Promise<Emptied> {
   const folders: PurgedName[] = [];
-  const [purged, skipped] = [new Map<string, PurgedName>(), new Set<string>()];
+  const [purged, skipped, deploys] = [new Map<string, PurgedName>(), new Set<string>(), new Set<string>()];
   const progress = context.progress(options.upTo === undefined ? "find" : "purge", { totalBytes: 0, totalFiles });
   await context.askPast(async (client) => {
     for await (const page of client.emptyBin(options)) {
       for (const file of page.purged) assertFewEnough(purged.set(file.name, file).size);
       for (const folder of page.folders ?? []) assertFewEnough(folders.push(folder));
       for (const name of page.skipped) assertFewEnough(skipped.add(name).size);
+      for (const id of page.deploys ?? []) deploys.add(id);
       progress.add(0, page.purged.length);
     }
   }).finally(() => progress.end());
-  return { purged: [...purged.values()], folders, skipped: [...skipped.difference(purged)] };
+  return { purged: [...purged.values()], folders, skipped: [...skipped.difference(purged)], deploys };
 }

@@ -9,11 +9,12 @@ import { isLongerThan } from "../../protocol/records/name.ts";
 import type { DeletedFile, EmptyAnswer, EmptyRequest, ErrorAnswer, PurgedName } from "../../protocol/requests.ts";
 import { nameBytesMax, purgedFolder } from "../../ring/file_record.ts";
 import { type Stamp, stampLast } from "../../ring/stamp.ts";
-import { Turns } from "../../runtime/turn.ts";
+import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import type { Files } from "../backend.ts";
 import { forEachFile } from "../change.ts";
 import { nameForms } from "../file_request.ts";
 import { positionOf } from "../trash_order.ts";
+import { findSpan, spansOf } from "../versions/deployed_spans.ts";
 import { earlierVersions, holdsLivePast } from "../versions/earlier_names.ts";
 import { markPurged } from "../versions/version_requests.ts";
 import type { Versions } from "../versions/versions.ts";
@@ -30,10 +31,17 @@ type Purged = Pick<DeletedFile, "record" | "deletion"> & Pick<PurgedName, "isEar
 
 type WithTrash = Versions & { readonly trash: Trash };
 
+/** The deploy of a site. */
+interface Deploy {
+  readonly id: string;
+  readonly folder: string;
+  readonly stamp: Stamp;
+}
+
 /** Answers an EMPTY. */
 export async function emptyTrash(
   backend: Files & { readonly past: WithTrash },
-  request: EmptyRequest,
+  { request, deploys }: { readonly request: EmptyRequest; readonly deploys: readonly Deploy[] },
 ): Promise<EmptyAnswer | ErrorAnswer> {
   const lack = await backend.past.findLack();
   if (lack !== undefined) return { type: "ERROR", status: 503, error: lack };
@@ -52,6 +60,7 @@ export async function emptyTrash(
     await turns.share();
   }
   const purges = pageByPosition(planned);
+  const ending = await findEnding(backend.past, { purged: purges.flatMap(({ purged }) => purged), deploys });
   let failure: ErrorAnswer | undefined;
   await forEachFile(request.upTo === undefined ? [] : purges, async ({ purged }) => {
     for (const { name, stamp } of purged) {
@@ -75,9 +84,25 @@ export async function emptyTrash(
     purged: files,
     ...(folders && { folders }),
     skipped: purges.flatMap(({ skipped }) => skipped),
+    ...(ending.length > 0 && { deploys: ending }),
     ...(next !== undefined && { next }),
     ...(request.older && { older: true }),
   };
+}
+
+/** The IDs of the deploys that need one of the purged versions. */
+async function findEnding(
+  past: Versions,
+  { purged, deploys }: { readonly purged: readonly PurgedName[]; readonly deploys: readonly Deploy[] },
+): Promise<readonly string[]> {
+  const whole = new Set(deploys);
+  await forEachInTurns(purged, ({ name, stamp }) => {
+    const normal = name.normalize();
+    const around = [...whole].filter(({ folder }) => normal.startsWith(folder));
+    const spans = around.length === 0 ? [] : spansOf(past.versions(name), stamp);
+    for (const deploy of around) if (findSpan(spans, deploy) !== undefined) whole.delete(deploy);
+  });
+  return deploys.filter((deploy) => !whole.has(deploy)).map(({ id }) => id);
 }
 
 /** The purge of the marker of a deleted empty folder. Its tombstone stays, and so does its permission. */

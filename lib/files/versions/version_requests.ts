@@ -1,5 +1,5 @@
 /** Answers the requests about the older versions of one file: to read one, to restore one, and to purge all. */
-import { type Facts, withFacts } from "../../protocol/records/facts.ts";
+import { factOf, type Facts, withFacts } from "../../protocol/records/facts.ts";
 import { isLongerThan } from "../../protocol/records/name.ts";
 import type { FileAnswer, HistoryRequest } from "../../protocol/requests.ts";
 import { describeFile, type FileRecord, nameBytesMax, purgedFolder } from "../../ring/file_record.ts";
@@ -11,6 +11,7 @@ import type { Files, Refusal } from "../backend.ts";
 import { nameForms, receiveBytes } from "../file_request.ts";
 import { isDue, isMissing } from "../missing.ts";
 import type { Problem } from "../problem.ts";
+import { spansForMark } from "./deployed_spans.ts";
 import { factsToRestore } from "./past_steps.ts";
 
 /** The refusal of a version that is no longer kept. */
@@ -124,10 +125,11 @@ export async function markPurged(
     & { readonly name: string; readonly before?: Stamp }
     & Pick<Facts, "keepsContent">,
 ): Promise<FileAnswer> {
-  const facts = before === undefined ? {} : { more: withFacts(undefined, { purgesBefore: before, keepsContent }) };
+  const deployed = spansForMark(backend.past.versions(item), { mark: backend.look(purgedFolder + item), before });
+  const more = withFacts(undefined, { purgesBefore: before, keepsContent, deployed });
   let answer: FileAnswer = { type: "PUT", item, status: 200 };
   for (const form of nameForms(item)) {
-    ({ answer } = await backend.request({ ...await receiveBytes(backend, purgedFolder + form), ...facts }));
+    ({ answer } = await backend.request({ ...await receiveBytes(backend, purgedFolder + form), more }));
     if (answer.status >= 400) break;
   }
   return answer;
@@ -139,6 +141,11 @@ export async function markPurged(
  */
 export function isPurgedSince(since: number, mark: Pick<FileRecord, "stamp" | "deleted"> | undefined): boolean {
   return mark !== undefined && mark.deleted !== true && stampMillis(mark.stamp) >= since;
+}
+
+/** Whether a mark is that of a purge by name or folder. Other marks have emptied the trash, or freed space. */
+export function isPurgedByName(mark: Pick<FileRecord, "more"> | undefined): boolean {
+  return mark !== undefined && factOf(mark, "purgesBefore") === undefined;
 }
 
 /**

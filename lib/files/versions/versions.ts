@@ -50,8 +50,8 @@ export class Versions {
     return this.read((store) => readFiles(store, query));
   }
 
-  fileAt(name: string, at: number): PastFile {
-    return this.read((store) => fileAt(store, this.versions(name), at));
+  fileAt(name: string, at: number, { records } = { records: this.versions(name) }): PastFile {
+    return this.read((store) => fileAt(store, records, at));
   }
 }
 

@@ -1,4 +1,5 @@
 /** Deploys: previews that are not live yet, and the deploys of each site, any of which can be made live again. */
+import { describeOthers } from "../../protocol/deploy_sentences.ts";
 import type { Preview, Replies } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
 import { isLive as isLiveMember } from "../../status/members.ts";
@@ -110,10 +111,11 @@ export class Deploys {
   }
 
   #deployItem(deploy: Deploy): HTMLLIElement {
-    const { id, folder, label, isLive } = deploy;
+    const { id, folder, label, isLive, isGone } = deploy;
     const action = isLive ? "Undo" : "Make live";
     const act = () => isLive ? this.#actions.onUndo(id) : this.#askAndRollBack(deploy);
-    const details = listText([isLive ? "Live now" : undefined, authorOf(deploy, this.#ring), id]);
+    const state = isLive ? "Live now" : isGone ? "Cannot be made live, as some of its files are gone" : undefined;
+    const details = listText([state, authorOf(deploy, this.#ring), id]);
     return element(
       "li",
       { "aria-current": isLive ? "true" : false },
@@ -121,7 +123,7 @@ export class Deploys {
       element("span", { class: isLive ? "sym good" : "sym" }, icon(isLive ? "check" : "up")),
       element("div", {}, headline([folder || "All files", label]), element("small", {}, details)),
       // Both actions need older versions.
-      this.#ring.status?.undoBytes !== undefined &&
+      this.#ring.status?.undoBytes !== undefined && !isGone &&
         pressButton({ "aria-label": `${action}: deploy ${id}` }, act, action),
     );
   }
@@ -144,12 +146,13 @@ export class Deploys {
     const place = folder || "the site";
     if (refusal !== undefined) return onDone({ text: `Not made live: ${inPageWords(refusal)}` });
     const moment = formatExactly(Date.parse(made));
+    const effect = files === 0
+      ? `This changes no file: ${place} has the files of ${moment} already.`
+      : `Afterwards ${place} has the files of ${moment}. ` +
+        describePlan({ ...plan.json, restored: files - deleted, deleted, kept: 0, names: [] });
     const answer = await ask({
       title: `Make ${label === undefined ? "this deploy" : `"${label}"`} live?`,
-      text: files === 0
-        ? `This changes no file: ${place} is already as it was on ${moment}.`
-        : `Afterwards ${place} is as it was on ${moment}. ` +
-          describePlan({ ...plan.json, restored: files - deleted, deleted, kept: 0, names: [] }),
+      text: [effect, ...describeOthers(plan.json).map((line) => `${line}.`)].join(" "),
       confirm: "Make live",
     });
     if (answer !== undefined) await this.#publish(id, label === undefined ? `The deploy of ${moment}` : `"${label}"`);
@@ -167,7 +170,7 @@ export class Deploys {
     this.#actions.onDone(
       "error" in answer
         ? { text: `Not made live: ${answer.error}` }
-        : { text: `${subject} is live on ${where}`, command },
+        : { text: [`${subject} is live on ${where}`, ...describeOthers(answer.json)].join(". "), command },
     );
     await this.load();
   }

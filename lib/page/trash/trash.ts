@@ -13,6 +13,7 @@ import { showOnScreen } from "../controls/screen_dialog.ts";
 import type { Ring } from "../servers/ring.ts";
 import { followChanges, reportChange } from "../changes.ts";
 import { button, element, find } from "../shared/element.ts";
+import { withEndingDeploys } from "./ending_deploys.ts";
 import { TrashList } from "./trash_list.ts";
 import { countDeleted, type Deleted } from "./deleted_folders.ts";
 
@@ -183,15 +184,16 @@ class TrashDialog {
     const free = new Set(this.#files.flatMap(({ name, isOther }) => isOther ? [] : [name]));
     const [name, listed] = [this.#folder, this.#files.filter(({ name }) => free.has(name))];
     const title = `Delete ${countDeleted(listed)} for good?`;
-    const text = "Their older versions go, too. This cannot be undone. Files that are not deleted stay.";
+    const query = { name, "up-to": lastDeletion(this.#files) };
+    const warning = "Their older versions go, too. This cannot be undone. Files that are not deleted stay.";
+    const text = await withEndingDeploys(warning, query);
     if (await ask({ title, text, confirm: "Delete for good" }) === undefined) return "";
     const { headers } = beginCommand(`purge ${name || "/"} --deleted`);
-    const upTo = lastDeletion(this.#files);
     let [count, error] = [0, ""];
     for (let after: string | undefined = ""; after !== undefined;) {
       this.#state.textContent = `${countText(count, "file")} deleted for good…`;
       this.#progress.value = count / listed.length;
-      const answer: Answer<"empty"> = await call("empty", { name, after, "up-to": upTo }, { headers });
+      const answer: Answer<"empty"> = await call("empty", { ...query, after }, { headers });
       if ("error" in answer) error = `Not emptied: ${answer.error}`;
       [count, after] = "error" in answer ? [count, undefined] : [count + answer.json.purged, answer.json.next];
     }

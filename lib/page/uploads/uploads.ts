@@ -22,6 +22,7 @@ import { type Outcome, Route, uploadResumably } from "./resumable_upload.ts";
 import { isAdder, mayChange, placeOfLink } from "../login/rights.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
+import { withEndingDeploys } from "../trash/ending_deploys.ts";
 import { chooseFiles, hasExcluded, type LeftOut } from "./left_out.ts";
 import { dateField, encodePack, mayRetry, sendRequest, takePack, type UploadRequest } from "./upload_request.ts";
 import { leftOutRow, UploadRow } from "./upload_row.ts";
@@ -513,12 +514,13 @@ async function freeSpace(
   { place, bytes, areDeleted, upTo }: ProtectedPlace,
 ): Promise<{ isDone: true } | { error: string } | undefined> {
   const title = `Delete the ${areDeleted ? "deleted files" : "older versions"} of ${place} for good?`;
-  const text = `This frees at least ${sizeText(bytes)}, and cannot be undone. Current files stay.`;
+  const query = { name: place, "up-to": upTo, ...(!areDeleted && { older: "" }) };
+  const warning = `This frees at least ${sizeText(bytes)}, and cannot be undone. Current files stay.`;
+  const text = await withEndingDeploys(warning, query);
   if (await ask({ title, text, confirm: "Delete for good" }) === undefined) return undefined;
   const { headers } = beginCommand(`purge ${place} ${areDeleted ? "--deleted" : "--older"}`);
   for (let after: string | undefined = ""; after !== undefined;) {
-    const query: Record<string, string> = { name: place, after, "up-to": upTo, ...(!areDeleted && { older: "" }) };
-    const answer: Answer<"empty"> = await call("empty", query, { headers });
+    const answer: Answer<"empty"> = await call("empty", { ...query, after }, { headers });
     if ("error" in answer) return answer;
     after = answer.json.next;
   }

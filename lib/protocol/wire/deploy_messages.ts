@@ -44,7 +44,10 @@ const readListedDeploy = objectOf({ id: readCommandId, folder: readFolder, made:
   /** Its command, such as `publish 2angy9bmt8`. */
   what: textUpTo(whatBytesMax),
   label: readDeployLabel,
+  /** It is the last deploy of its folder, and its files are as it has left them. */
   isLive: readTrue,
+  /** It cannot be made live, as the server no longer has all its files. */
+  isGone: readTrue,
 });
 
 /** A preview that can be published. */
@@ -78,6 +81,10 @@ export const deployAnswers = {
   /** A refusal is an ERROR: 404 for an unknown ID, 409 if a password would be lost, 410 if a version is gone. */
   ROLLBACK: objectOf({ status: oneOf([200]), folder: readFolder, put: readFiles, deleted: readFiles }, {
     label: readDeployLabel,
+    /** The files of the deploy that are left out, as the owner has purged them. */
+    purged: readFiles,
+    /** The other files that stay in the folder. */
+    kept: readFiles,
     /** Absent in a dry run, and if the site was like that already. */
     copies: readCount,
     stamp: readStamp,

@@ -14,7 +14,7 @@ import {
   readTrue,
   textUpTo,
 } from "../field.ts";
-import { inCommand } from "./history_messages.ts";
+import { inCommand, readCommandId } from "./history_messages.ts";
 
 const readPlace = textUpTo(nameBytesMax);
 
@@ -87,6 +87,8 @@ export const trashAnswers = {
     next: readPlace,
     /** The deleted empty folders that leave the trash, by their markers. */
     folders: listOf(readPurged, pageRecordsMax),
+    /** The IDs of the deploys that had one of these versions, and so cannot be made live without it. */
+    deploys: listOf(readCommandId, pageBytesMax),
     /** The server has understood `older`. Each `stamp` is that of the content that stays. */
     older: readTrue,
   }),

@@ -231,7 +231,7 @@ export function purgedBy({ name, deleted }: FileRecord): string | undefined {
 }
 
 /** The stamp before which a mark purges the records of its name. */
-export function purgedBefore(mark: FileRecord): Stamp {
+export function purgedBefore(mark: Pick<FileRecord, "stamp" | "more">): Stamp {
   return factOf(mark, "purgesBefore") ?? mark.stamp;
 }
 

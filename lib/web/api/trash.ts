@@ -109,10 +109,10 @@ export const empty: AdminAction = (context, admin) =>
     const places = [...plan.purged, ...plan.folders ?? []].map(({ name }) => placeOf(name) ?? name);
     const command = `purge ${prefix || "/"} --${request.older ? "older" : "deleted"}`;
     await assertMayUse([...places, ...plan.skipped, ...plan.next ? [plan.next] : []], { mayUse, command });
-    const answer = await server.emptyTrash({ ...request, upTo });
+    const answer = query.has("dry-run") ? plan : await server.emptyTrash({ ...request, upTo });
     if (answer.type === "ERROR") return problemOf(answer);
-    const { purged, skipped, next } = answer;
-    return jsonReply<"empty">({ purged: purged.flatMap(sizesOfPurged).length, skipped, next });
+    const { purged, skipped, deploys, next } = answer;
+    return jsonReply<"empty">({ purged: purged.flatMap(sizesOfPurged).length, skipped, deploys, next });
   });
 
 /** A page of the files that the client may use. */

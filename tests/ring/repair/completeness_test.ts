@@ -5,7 +5,7 @@ import type { Page } from "../../../lib/ring/message.ts";
 import { stampZero } from "../../../lib/ring/stamp.ts";
 import { envelope, inRing, last, returning, Server } from "../harness.ts";
 import { idOf, memberOf, type Name, nameOf, recordOf } from "../sample.ts";
-import { compare, empty, known, page, tell } from "./repair_harness.ts";
+import { empty, known, page, tell } from "./repair_harness.ts";
 
 /** `complete`, or the members that the server has not compared with, and how many files it lacks, if it knows. */
 function stateOf(server: Server): string {

@@ -19,11 +19,12 @@ import { listedDeploysMax } from "../../../protocol/wire/deploy_messages.ts";
 import { stampMillis } from "../../../ring/stamp.ts";
 import { incomplete, waitUntil } from "../../driver/readiness.ts";
 import type { StandIns } from "../stand_in.ts";
+import { DeployContent, historiesIn } from "./deploy_content.ts";
 import { type DeployRecord, liveOf } from "./deploy_records.ts";
 import { planRollback } from "./rollback_plan.ts";
 import type { SiteChanges } from "./site_changes.ts";
 
-/** The most bytes of the names that an answer lists as put, or as deleted. */
+/** The most bytes of the names that an answer lists for each kind of file. */
 const namesBytesMax = 64 * 1024;
 
 /** Answers DEPLOYS and ROLLBACK for one server. Both methods throw a {@linkcode ResourceError} to refuse. */
@@ -41,6 +42,11 @@ export class DeployAnswers {
     const all = (await this.#changes.records.read()).filter(isWanted);
     const live = new Set(Map.groupBy(all, ({ folder }) => folder).values().map(liveOf));
     const shown = keepForKey(all, key).filter(({ shows, stamp }) => !shows && (!before || stamp < before));
+    const contents = await this.#readContents(shown.slice(0, listedDeploysMax), all);
+    // A server that lacks older versions cannot tell which of them are gone.
+    const { server, past } = this.#backend;
+    const knowsGone = contents.values().some(({ gone }) => gone.count > 0) && server.isCurrent &&
+      await past.findLack() === undefined;
     const deploys = shown.slice(0, listedDeploysMax).map((deploy): ListedDeploy => ({
       id: deploy.id,
       folder: deploy.folder,
@@ -49,13 +55,30 @@ export class DeployAnswers {
       ...optional("computer", key ? undefined : deploy.computer),
       ...optional("what", deploy.what),
       ...optional("label", deploy.label),
-      ...(live.has(deploy) && { isLive: true }),
+      ...(live.has(deploy) && contents.get(deploy)?.isInPlace && { isLive: true }),
+      ...(knowsGone && contents.get(deploy)?.gone.count !== 0 && { isGone: true }),
     }));
     const previews = (before ? [] : await this.#changes.previews.list()).filter(isWanted).filter((preview) =>
       (preview.alias || !preview.name) && (!key || preview.made >= stampMillis(key.pastFrom(preview.folder)))
     ).slice(0, listedDeploysMax);
     const next = shown.length > deploys.length ? shown[deploys.length - 1]?.stamp : undefined;
     return { type: "DEPLOYS", status: 200, deploys, previews, ...optional("next", next) };
+  }
+
+  /** Reads each folder once for all its deploys. */
+  async #readContents(
+    listed: readonly DeployRecord[],
+    all: readonly DeployRecord[],
+  ): Promise<ReadonlyMap<DeployRecord, DeployContent>> {
+    const found = new Map<DeployRecord, DeployContent>();
+    for (const [folder, own] of Map.groupBy(listed, ({ folder }) => folder)) {
+      const facts = { deploys: all.filter((deploy) => deploy.folder === folder), past: this.#backend.past };
+      const contents = own.map((deploy) => found.getOrInsert(deploy, new DeployContent(deploy, facts)));
+      for await (const history of historiesIn(this.#backend, folder)) {
+        for (const content of contents) content.add(history);
+      }
+    }
+    return found;
   }
 
   /** `mayUse` tells whether a client over HTTP has the password of a file. */
@@ -90,8 +113,9 @@ export class DeployAnswers {
     const lack = backend.server.isCurrent ? await backend.past.findLack() : incomplete.error;
     if (lack !== undefined) throw new ResourceError(503, lack);
     const deploys = all.filter((deploy) => deploy.folder === folder);
-    const steps = await planRollback(backend, { target, deploys, keyFrom });
-    if ("status" in steps) throw errorOf(steps);
+    const plan = await planRollback(backend, { target, deploys, keyFrom });
+    if ("status" in plan) throw errorOf(plan);
+    const { steps } = plan;
     const denied = steps.find(({ item }) => key?.mayWrite(item) === false);
     if (key && denied) throw new ResourceError(403, key.refuse("change all files of this deploy").detail);
     await assertMayUse(steps.map(({ item }) => item), { mayUse, command: `publish ${id}` });
@@ -102,7 +126,8 @@ export class DeployAnswers {
     const isJudged = dryRun || keyFrom !== undefined || steps.some(({ item }) => isHeadersFile(item));
     const verdict = isJudged ? await changes.judge(lines, { key }) : undefined;
     const answer = { type: "ROLLBACK", status: 200, folder, put: namesOf(put), deleted: namesOf(deleted) } as const;
-    const planned = { ...answer, ...optional("label", label), ...optional("verdict", verdict) };
+    const others = { purged: counted(plan.purged, namesBytesMax), kept: counted(plan.kept, namesBytesMax) };
+    const planned = { ...answer, ...others, ...optional("label", label), ...optional("verdict", verdict) };
     if (dryRun || (steps.length === 0 && changes.merges.mixed.length === 0 && liveOf(deploys) === target)) {
       return planned;
     }

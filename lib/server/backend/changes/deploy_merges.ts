@@ -19,7 +19,7 @@ import type { MixedSite } from "../../../status/site_problems.ts";
 import type { Driver } from "../../driver/driver.ts";
 import type { Job } from "../../jobs.ts";
 import { type DeployRecord, headsOf, liveOf } from "./deploy_records.ts";
-import { planRollback } from "./rollback_plan.ts";
+import { planMerge } from "./merge_plan.ts";
 import type { SiteChanges } from "./site_changes.ts";
 
 /**
@@ -102,7 +102,7 @@ export class DeployMerges implements Job {
     const [backend, since] = [this.#backend, this.#changes.deploys.deployed];
     const [target, live] = [heads[0], liveOf(deploys)];
     if (target === undefined || live === undefined || await backend.past.findLack() !== undefined) return;
-    const steps = await planRollback(backend, { target, deploys, isMerge: true });
+    const steps = await planMerge(backend, { target, deploys });
     if (heads.length === 1 && !("status" in steps) && steps.length === 0) return void this.#ended.add(key);
     const deploy = { folder: target.folder, since, shows: live.stamp, parents: heads.map(({ stamp }) => stamp) };
     const origin = { by: "ring", command: commandId(Date.now()), what: `publish ${live.id}`, isMerge: true } as const;

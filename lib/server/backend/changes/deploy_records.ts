@@ -2,7 +2,7 @@
  * Deploy records: a deploy of a site is a moment with a name.
  *
  * Its record is an empty internal file. It is written in the same change as the deploy's files, so all have one stamp.
- * No list is stored: the versions say what the folder held at that stamp (`rollback_plan.ts`).
+ * No list is stored: the versions say what the folder held at that stamp (`deploy_content.ts`).
  *
  * A record names its parents, the newest deploys of its folder that its server knew. A deploy without a child is a head.
  * After a partition a folder can have several heads, until a merge has chosen one (`deploy_merges.ts`).
@@ -16,10 +16,12 @@ import { isForVisitors } from "../../../protocol/internal_files/visited_folder.t
 import { commandId } from "../../../protocol/records/command_id.ts";
 import { commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { type DeployFacts, factOf, parentsMax, withFacts } from "../../../protocol/records/facts.ts";
-import { type Origin, originOf } from "../../../protocol/records/origin.ts";
+import { foldersOf } from "../../../protocol/records/name.ts";
+import { deployDepthOf, type Origin, originOf } from "../../../protocol/records/origin.ts";
 import type { Deploy, ListedFile } from "../../../protocol/requests.ts";
 import { emptySha256, type FileRecord, pageRecordsMax } from "../../../ring/file_record.ts";
 import { type Stamp, stampMillis } from "../../../ring/stamp.ts";
+import { forEachInTurns } from "../../../runtime/turn.ts";
 import type { Driver } from "../../driver/driver.ts";
 import { RecordIndex } from "../../driver/record_index.ts";
 
@@ -42,6 +44,16 @@ export function headsOf(deploys: readonly DeployRecord[]): readonly DeployRecord
 export function liveOf(deploys: readonly DeployRecord[]): DeployRecord | undefined {
   const [head] = headsOf(deploys);
   return deploys.find(({ stamp }) => stamp === head?.shows) ?? head;
+}
+
+/** The stamps of the deploys that are no ancestors of one. `deploys` are all of its folder, the newest first. */
+export function findUnknown(deploy: DeployRecord, deploys: readonly DeployRecord[]): ReadonlySet<Stamp> {
+  const [known, unknown] = [new Set([deploy.stamp]), new Set<Stamp>()];
+  for (const { stamp, parents } of deploys) {
+    if (known.has(stamp)) parents.forEach((parent) => known.add(parent));
+    else unknown.add(stamp);
+  }
+  return unknown;
 }
 
 /** The records of all deploys, at one server. */
@@ -75,7 +87,7 @@ export class DeployRecords {
   }
 
   /** The lines that record the change of the current client, if that deploys a site, and that delete expired records. */
-  async linesFor(deploy: PlannedDeploy): Promise<readonly ListedFile[]> {
+  async linesFor(deploy: PlannedDeploy, change: readonly ListedFile[]): Promise<readonly ListedFile[]> {
     const [backend, folder, requester] = [this.#backend, deploy.folder.normalize(), currentRequester()];
     const kind = commandKindOf(requester ?? {});
     if (deploy.keeps || (kind.type !== "deploy" && kind.type !== "undo")) return [];
@@ -91,12 +103,28 @@ export class DeployRecords {
       (backend.server.isCurrent && !this.#driver.freshness.completeness.isComplete);
     const parents = deploy.parents ??
       [...heads.map(({ stamp }) => stamp), ...mayLack ? await this.#findUnrecorded(folder, own) : []];
-    const facts = { folder, parents: parents.slice(0, parentsMax), label, shows: deploy.shows };
+    const files = await unlessUnlisted(this.#countFiles(folder, change));
+    const facts = { folder, parents: parents.slice(0, parentsMax), label, files, shows: deploy.shows };
     const { command } = requester ?? {};
     const id = command === undefined || own.some(({ id }) => id === command) ? commandId(Date.now()) : command;
     const name = `${internalNames.deployRecords}${hash("sha256", folder).slice(0, 16)}/${id}`;
     const more = withFacts(undefined, { deploy: facts });
     return [{ name, sha256: emptySha256, size: 0, contentType: "", more }, ...this.#deleteExpired(own, deploy)];
+  }
+
+  /** The number of files that the site in a folder has after a change. */
+  async #countFiles(prefix: string, change: readonly ListedFile[]): Promise<number> {
+    const [depth, changed] = [foldersOf(prefix).length, new Set<string>()];
+    let count = 0;
+    await forEachInTurns(change, (line) => {
+      const name = line.name.normalize();
+      changed.add(name);
+      if (line.sha256 !== undefined && name.startsWith(prefix) && deployDepthOf(line) === depth) count++;
+    });
+    for await (const file of walk(this.#backend, { prefix, limit: pageRecordsMax })) {
+      if (deployDepthOf(file) === depth && !changed.has(file.name.normalize())) count++;
+    }
+    return count;
   }
 
   /** The deploys whose files are here without their records. The client has compared its folder with these files. */
