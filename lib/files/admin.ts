@@ -35,6 +35,8 @@ export interface Preview {
   readonly until: number;
   /** Whether the change was published meanwhile. */
   readonly isPublished: () => boolean;
+  /** The refusal if it has ended meanwhile, or if this server cannot tell. */
+  readonly findEnd?: () => Promise<Refused | undefined>;
   /** Absent if the site below it cannot change. */
   readonly readBase?: () => Promise<PreviewBase>;
 }
@@ -64,12 +66,14 @@ export interface Admin {
   openPreview(list: string): Promise<Preview | Refused>;
   /** The hash of the preview that a name leads to. `alias` is the name with its token. */
   resolvePreview(alias: string): Promise<string | undefined>;
-  /** The previews on this server's disk that are not published, the newest first. */
+  /** The previews on this server's disk that are neither published nor ended, the newest first. */
   listPreviews(): Promise<readonly ListedPreview[]>;
   /** Publishes the preview whose list has this hash. */
   publish(list: string): Promise<FileAnswer>;
+  /** Ends that preview, and the earlier ones of its name. */
+  endPreview(list: string): Promise<FileAnswer>;
   /** Lists the deploys of sites, and makes one live again. Both throw a `ResourceError` to refuse. */
-  listDeploys(ask: Omit<DeploysRequest, "type">): Promise<DeploysAnswer>;
+  listDeploys(ask: Omit<DeploysRequest, "type">): Promise<Pick<DeploysAnswer, "deploys" | "next">>;
   rollBack(ask: Omit<RollbackRequest, "type">, mayUse: MayUse): Promise<RollbackAnswer>;
   /** Asks all live members, unless that was done at most `ageMsMax` ago. */
   health(options?: { readonly ageMsMax?: number }): Promise<Health>;

@@ -61,11 +61,16 @@ const readPreview = objectOf({}, {
   keeps: readTrue,
   /** Its name: one URL leads to the newest preview of a folder with this name. */
   name: readPreviewName,
+  /** The name as the user has typed it, if a URL cannot have that. */
+  typedName: readDeployLabel,
   /** Absent in stored previews from before 2.0, which have ended with the first change of their site. */
   isFixed: readTrue,
-  /** The IP address of the client that made the preview. Like `key` and `until`, the server adds it. */
+  /** The IP address of the client that made the preview, or the name of its key. The server adds it, and all below. */
   by: textUpTo(addressLengthMax),
-  /** Random digits. Like `until`, the server adds them. */
+  /** The stamp of that key, or the ID of the client's computer. The preview ends with it. */
+  keyStamp: readStamp,
+  computerId: textUpTo(addressLengthMax),
+  /** Random digits. */
   key: readId,
   /** When the preview expires, in milliseconds since 1970. After that it can be neither seen nor published. */
   until: readDate,

@@ -40,6 +40,7 @@ export interface Replies {
   "deleted.json": Part<Record<"files" | "others" | "folders", readonly Deleted[]>> & Maybe<{ earlier: string }>;
   "empty": Part<{ purged: number; skipped: readonly string[]; deploys?: readonly string[] | undefined }>;
   "end-login": { id: string };
+  "end-preview": { id: string };
   "extend": { name: string; until: number | undefined };
   "files.json": Part<{ files: readonly Omit<FolderEntry, "type">[] }>;
   /** Also that of `at/TIME/FOLDER/`, which has the `earlier` name of a renamed folder. */

@@ -4,30 +4,53 @@ import { assertFewEnough } from "../client/files_limit.ts";
 import type { Remote } from "../client/remote.ts";
 import { RingError, unlessFailed } from "../client/ring_error.ts";
 import { movedTo } from "../protocol/records/move.ts";
-import { isHeadersFile, quotePath } from "../protocol/records/name.ts";
+import { isHeadersFile, isWithin, quotePath } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { type Stamp, stampMillis, stampZero } from "../ring/stamp.ts";
 import { type NamedFile, splitIntoFiles } from "../storage/versions/named_files.ts";
 import { unlessMissing } from "./ring_files.ts";
 import { deleteMarked, listMarked } from "./send/marked_folders.ts";
 
+/** The files of a folder that a purge removes. */
+export interface PurgedNames {
+  /** The names that have a file, a tombstone, an older version, or an upload in a preview. */
+  readonly names: readonly string[];
+  /** The sizes of those uploads, by their names. */
+  readonly previewed: ReadonlyMap<string, number>;
+}
+
 /**
- * The names in a folder that have a file, a tombstone or older versions. `folder` ends with a slash.
+ * Lists the files of a folder for a purge. `folder` ends with a slash.
  *
  * @throws {RingError} `notFound` if there are none.
  */
-export async function listPurged(client: RingClient, folder: string): Promise<readonly string[]> {
+export async function listPurged(client: RingClient, folder: string): Promise<PurgedNames> {
   const prefix = folder === "/" ? "" : folder;
-  const names = new Set<string>();
+  const previewed = await listPreviewed(client, prefix);
+  const names = new Set(previewed.keys());
   // Other servers may have versions of a file that has only a tombstone here.
   for (const options of [{ versions: true }, { tombstones: true }]) {
     for await (const { name } of client.list(prefix, options)) {
       assertFewEnough(names.add(name).size);
     }
   }
-  if (names.size > 0) return [...names].sort();
+  if (names.size > 0) return { names: [...names].sort(), previewed };
   const text = `Cannot find ${quotePath(folder)}: the ring has no such folder, and no older versions of one`;
   throw new RingError("notFound", text);
+}
+
+/** The sizes of the files that previews have uploaded to a place, by their names. */
+async function listPreviewed(client: RingClient, place: string): Promise<ReadonlyMap<string, number>> {
+  const [normal, sizes] = [place.normalize(), new Map<string, number>()];
+  for (const preview of await client.previews()) {
+    const folder = preview.folder.normalize();
+    if (!isWithin(normal, folder) && !isWithin(folder, normal)) continue;
+    const { files = [] } = await unlessMissing(client.preview(preview.id)) ?? {};
+    for (const { name, sha256, size = 0 } of files) {
+      if (sha256 !== undefined && isWithin(name.normalize(), normal)) assertFewEnough(sizes.set(name, size).size);
+    }
+  }
+  return sizes;
 }
 
 /** A name under which a purged file keeps a copy. */
@@ -102,10 +125,10 @@ export async function countVersions(
  */
 export async function* purgeFolder(
   remote: Remote,
-  { folder, names }: { readonly folder: string; readonly names: readonly string[] },
+  { folder, names, previewed }: PurgedNames & { readonly folder: string },
 ): AsyncGenerator<{ readonly name: string; readonly copies: number }, void, void> {
   const act = async (client: RingClient, name: string) => {
-    const answer = await unlessMissing(client.purge(name));
+    const answer = await unlessMissing(client.purge(name, { inPreview: previewed.has(name) }));
     return answer === undefined ? [] : [{ name, copies: answer.copies ?? 1 }];
   };
   for (const part of [names.filter((name) => !isHeadersFile(name)), names.filter(isHeadersFile)]) {

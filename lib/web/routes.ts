@@ -225,6 +225,7 @@ export const routes: readonly Route[] = [
     handle: (routes, call) => routes.moveFiles(call),
   },
   { path: "_ring/publish", ...adminAction(actions.publish, { hasDryRun: true }) },
+  { path: "_ring/end-preview", ...adminAction(actions.endPreview) },
   { path: "_ring/forget", ...adminAction(actions.forget) },
   { path: "_ring/computers.json", ...adminAction(actions.listComputers), methods: get },
   { path: "_ring/access.json", ...adminAction(actions.listAccess), methods: get, needsSecret: true },

@@ -37,6 +37,8 @@ export interface Flag<Options extends object = object> {
   readonly portFlag?: string;
   /** The value is the name of an existing file, which may contain curly quotes. */
   readonly existing?: true;
+  /** The value is any text, such as a commit message. It may be empty, or begin with a dash if it is no single word. */
+  readonly isProse?: true;
   /** The value is a file or a folder of the ring, or its URL. Shells complete it with their names. */
   readonly isInRing?: true;
   /** The words with which shells complete the value. */
@@ -320,7 +322,7 @@ function splitPorts(values: Map<string, readonly string[]>, { command, flags }: 
  *
  * - Long flags get two dashes.
  * - Switches get an explicit value. Otherwise `parseArgs` would read a following `true` as their value.
- * - The value `-` is joined to its flag. Otherwise `parseArgs` would read it as a flag.
+ * - The value `-` is joined to its flag, and so is prose, with a blank for no text. Otherwise `parseArgs` would read it as a flag.
  */
 function normalizeArgs(args: readonly string[], known: Known): string[] {
   const end = args.indexOf("--");
@@ -328,8 +330,9 @@ function normalizeArgs(args: readonly string[], known: Known): string[] {
   const normalized: string[] = [];
   for (const arg of flags.map((arg) => normalizeArg(arg, known))) {
     const before = normalized.at(-1);
-    const joins = arg === "-" && before?.startsWith("--") && !before.includes("=");
-    if (joins) normalized.splice(-1, 1, `${before}=-`);
+    const isProse = /\s|^$/.test(arg) && known.flags.some(({ name, isProse }) => isProse && before === `--${name}`);
+    const joins = isProse || (arg === "-" && before?.startsWith("--") && !before.includes("="));
+    if (joins) normalized.splice(-1, 1, `${before}=${arg || " "}`);
     else normalized.push(arg);
   }
   return [...normalized, ...args.slice(flags.length)];
@@ -348,7 +351,7 @@ function normalizeArg(arg: string, { command, flags }: Known): string {
 }
 
 function assertValues(
-  { name, value, many, repeated, optional, existing }: Flag,
+  { name, value, many, repeated, optional, existing, isProse }: Flag,
   given: readonly string[],
   { args, ...known }: Known & { args: readonly string[] },
 ): void {
@@ -366,7 +369,7 @@ function assertValues(
     const missing = flag === name ? `An argument is missing: ${command}` : `${flag} needs a value: ${flag}`;
     throw new UsageError(`${missing} ${value}${hint}`, command);
   }
-  const straight = existing ? undefined : withoutCurlyQuotes(given[0] ?? "");
+  const straight = existing || isProse ? undefined : withoutCurlyQuotes(given[0] ?? "");
   if (straight === undefined) return;
   throw new UsageError(
     `The value of ${flag} is in curly quotes; use straight ones: ${JSON.stringify(straight)}`,

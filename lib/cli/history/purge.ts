@@ -15,6 +15,7 @@ import {
   listEarlierNames,
   listFilesOf,
   listPurged,
+  type PurgedNames,
   purgeFolder,
 } from "../../sync/purge.ts";
 import { judge, reportVerdict } from "../../sync/send/judge.ts";
@@ -85,7 +86,9 @@ export async function purge(
 ): Promise<Outcome> {
   context.beginCommand(`purge ${name}`);
   const isFolder = isFolderName(name);
-  const names = isFolder ? await context.askPast((client) => listPurged(client, name)) : [name];
+  const { names, previewed } = isFolder
+    ? await context.askPast((client) => listPurged(client, name))
+    : { names: [name], previewed: new Map() };
   // A purge of all files also removes staged bodies, whose names mean nothing to the user.
   const shown = names.filter((one) => !isFolder || !isInternalFile(one));
   const mirrors = await findMirrors(context, names);
@@ -99,7 +102,7 @@ export async function purge(
     ...(earlierNames.length > 0 && { earlierNames }),
   };
   if (dryRun) {
-    const outcome = await showPurged(context, { name, names: shown });
+    const outcome = await showPurged(context, { name, names: shown, previewed });
     noteMirrors();
     return { ...outcome, json: { ...outcome.json, ...remaining } };
   }
@@ -109,7 +112,7 @@ export async function purge(
     confirmDeletion(`${files} with all older versions, permanently`, "deleted");
   }
   const results = isFolder
-    ? purgeFolder(context, { folder: name, names })
+    ? purgeFolder(context, { folder: name, names, previewed })
     : [{ ...await context.ask((client) => client.purge(name)), name }];
   const files: { name: string; copies: number }[] = [];
   for await (const { name, copies = 1 } of results) {
@@ -199,9 +202,13 @@ function mirrorLines(mirrors: readonly ListedMirror[], place: string): readonly 
 /** `--dry-run`: prints each file with the number and the size of its versions. */
 async function showPurged(
   context: CommandContext,
-  { name, names }: { readonly name: string; readonly names: readonly string[] },
+  { name, names, previewed }: PurgedNames & { readonly name: string },
 ): Promise<Outcome> {
-  const counted = await Array.fromAsync(context.each(names, { act: countVersions }));
+  const counted = (await Array.fromAsync(context.each(names, { act: countVersions }))).map((file) =>
+    file.versions === 0 && previewed.has(file.name)
+      ? { ...file, versions: 1, size: previewed.get(file.name) ?? 0 }
+      : file
+  );
   const files = counted.filter(({ versions }) => versions > 0).sort((a, b) => a.name < b.name ? -1 : 1);
   for (const { name, versions, size } of files) {
     context.print(`would purge ${name}: ${countText(versions, "version")}, ${sizeText(size)}`);

@@ -92,7 +92,7 @@ export async function restoreVersion(
  */
 export async function purgeFile(
   backend: Files,
-  { item, isPreviewed }: Extract<HistoryRequest, { type: "PURGE" }> & {
+  { item, inPreview, isPreviewed }: Extract<HistoryRequest, { type: "PURGE" }> & {
     /** Whether a preview has a file of this name. */
     readonly isPreviewed?: () => Promise<boolean>;
   },
@@ -108,7 +108,7 @@ export async function purgeFile(
   const marked = await markPurged(backend, { name: item });
   if (marked.status >= 400) return { ...marked, type, item };
   if (!isKnown) {
-    if (await isPreviewed?.()) return { ...marked, type, item };
+    if (inPreview || await isPreviewed?.()) return { ...marked, type, item };
     return { type, item, status: 404, error: "There is no such file, and no older version of it" };
   }
   const { answer } = await backend.request({ type: "DELETE", item });

@@ -91,7 +91,7 @@ export class Deploys {
   }
 
   #previewItem(preview: Preview): HTMLLIElement {
-    const { folder, files, name, label, until } = preview;
+    const { folder, files, name, typedName = name, label, until } = preview;
     const count = files === undefined ? undefined : countText(files, "file");
     const open = { class: "button", target: "_blank", rel: "noopener" };
     const subject = folder === "" ? "The preview" : `The preview of ${folder}`;
@@ -103,9 +103,9 @@ export class Deploys {
     const words = element(
       "div",
       {},
-      headline([name, folder || "All files", count, label]),
+      headline([typedName, folder || "All files", count, label]),
       element("small", { title: `Kept until ${formatExactly(Date.parse(until))}` }, details),
-      element("div", { class: "buttons" }, publish, opener),
+      element("div", { class: "buttons" }, publish, opener, pressButton({}, () => this.#askAndEnd(preview), "End")),
     );
     return element("li", {}, timeOf(preview), element("span", { class: "sym" }, icon("layers")), words);
   }
@@ -138,6 +138,24 @@ export class Deploys {
     return address.href;
   }
 
+  async #askAndEnd({ id, name, typedName = name }: Preview): Promise<void> {
+    const answer = await ask({
+      title: `End ${typedName === undefined ? "this preview" : `the preview "${typedName}"`}?`,
+      text: `Its address stops working${name ? ", and so do those of the earlier previews with this name" : ""}. ` +
+        "The live site stays as it is.",
+      confirm: "End preview",
+    });
+    if (answer === undefined) return;
+    const ended = await call("end-preview", { id });
+    const text = "error" in ended ? `Not ended: ${ended.error}` : `The preview has ended on ${this.#reachedServers}`;
+    this.#actions.onDone({ text });
+    await this.load();
+  }
+
+  get #reachedServers(): string {
+    return this.#ring.members.every(isLiveMember) ? "all servers" : "the servers that answer";
+  }
+
   async #askAndRollBack({ id, folder, label, made }: Deploy): Promise<void> {
     const { onDone } = this.#actions;
     const plan = await call("publish", { id, "dry-run": "" });
@@ -166,11 +184,11 @@ export class Deploys {
   async #publish(id: string, subject: string): Promise<void> {
     const { id: command, headers } = beginCommand(`publish ${id.slice(0, 12)}`);
     const answer = await call("publish", { id }, { headers });
-    const where = this.#ring.members.every(isLiveMember) ? "all servers" : "the servers that answer";
     this.#actions.onDone(
-      "error" in answer
-        ? { text: `Not made live: ${answer.error}` }
-        : { text: [`${subject} is live on ${where}`, ...describeOthers(answer.json)].join(". "), command },
+      "error" in answer ? { text: `Not made live: ${answer.error}` } : {
+        text: [`${subject} is live on ${this.#reachedServers}`, ...describeOthers(answer.json)].join(". "),
+        command,
+      },
     );
     await this.load();
   }

@@ -85,9 +85,11 @@ const table = {
   domains: { prefix: "_ring/certificates/servers/", about: "ring", guard: "fixed" },
   /** The last deploys (`lib/server/backend/changes/deploys.ts`). */
   deploys: { prefix: "_ring/notices/deploys.json", about: "ring" },
-  /** A file for each deploy of a site, and for each name of a preview (`deploy_records.ts` and `stored_previews.ts` there). */
+  /** A file for each deploy of a site, and for each name of a preview (`deploy_records.ts` and `preview_names.ts` there). */
   deployRecords: { prefix: "_ring/notices/deploys/", about: "ring", guard: "fixed" },
   previewNames: { prefix: "_ring/notices/previews/", about: "ring", guard: "fixed" },
+  /** A file for each preview that was withdrawn (`preview_ends.ts` there). */
+  previewEnds: { prefix: "_ring/notices/preview-ends/", about: "ring", guard: "fixed" },
   /** A file for each rule with passwords that has changed (`lib/files/access/password_notes.ts`). */
   passwordNotes: { prefix: "_ring/notices/passwords/", about: "ring", guard: "fixed" },
   /** The last command of each client that no undo takes back (`lib/files/history/last_commands.ts`). */

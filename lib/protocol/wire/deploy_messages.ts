@@ -21,11 +21,20 @@ import { readFiles, readVerdict } from "./judge_messages.ts";
 /** The most deploys in one answer, and the most previews. */
 export const listedDeploysMax = 100;
 
+const cursorLengthMax = 128;
+
 const readFolder = textUpTo(nameBytesMax);
 
 export const deployRequests = {
   /** Lists the deploys and previews of the folders that begin with `prefix`, and that the client may write. */
-  DEPLOYS: objectOf({ prefix: readFolder }, { before: readStamp }),
+  DEPLOYS: objectOf({ prefix: readFolder }, {
+    /** The `next` of the page before. Only deploys follow. */
+    before: readStamp,
+    /** The `nextPreview` of the page before, or empty for the first page. Only previews follow. */
+    previewsAfter: textUpTo(cursorLengthMax),
+    /** The server asks no other one for the previews that it has missed. */
+    onlyHere: readTrue,
+  }),
   /** Makes the files of a site as they were at the deploy `id`. */
   ROLLBACK: objectOf({ id: readCommandId }, {
     dryRun: readTrue,
@@ -67,17 +76,18 @@ const readListedPreview = objectOf({
   by: readLabel,
   label: readDeployLabel,
   name: readPreviewName,
+  typedName: readDeployLabel,
   /** Only for the newest preview of a name: `NAME-TOKEN`, which stands in its URL in place of `id`. */
   alias: textUpTo(128),
 });
 
 export const deployAnswers = {
-  /** The newest come first. Only the first page has previews, and it has none whose name leads to a newer one. */
+  /** The newest come first. */
   DEPLOYS: objectOf({
     status: oneOf([200]),
     deploys: listOf(readListedDeploy, listedDeploysMax),
     previews: listOf(readListedPreview, listedDeploysMax),
-  }, { next: readStamp }),
+  }, { next: readStamp, nextPreview: textUpTo(cursorLengthMax) }),
   /** A refusal is an ERROR: 404 for an unknown ID, 409 if a password would be lost, 410 if a version is gone. */
   ROLLBACK: objectOf({ status: oneOf([200]), folder: readFolder, put: readFiles, deleted: readFiles }, {
     label: readDeployLabel,

@@ -88,6 +88,9 @@ const readPack: typeof readPackFields = (value, at) => {
   return pack;
 };
 
+/** The hash of a preview's list, or the first digits of the hash. */
+const readListStart = textThat((text) => /^[0-9a-f]{8,64}$/.test(text), "8 to 64 lower-case hexadecimal digits");
+
 /** The requests. */
 export const fileRequests = {
   GET: objectOf({ item: readName }, {
@@ -95,6 +98,8 @@ export const fileRequests = {
     stamp: readStamp,
     /** The client will READ only the pieces of a large file that it lacks. */
     brief: readTrue,
+    /** For the list of a preview: the server gets it from another one if it lacks it. */
+    anywhere: readTrue,
   }),
   /** A body of `size` bytes follows. */
   PUT: objectOf({ item: readName, size: readBodySize }, {
@@ -143,10 +148,9 @@ export const fileRequests = {
     ...inCommand,
   }),
   /** Makes the change of a preview. */
-  PUBLISH: objectOf({
-    /** The hash of its list, or the first digits of the hash. */
-    list: textThat((text) => /^[0-9a-f]{8,64}$/.test(text), "8 to 64 lower-case hexadecimal digits"),
-  }, inCommand),
+  PUBLISH: objectOf({ list: readListStart }, inCommand),
+  /** Ends a preview, and the earlier ones of its name. */
+  WITHDRAW: objectOf({ list: readListStart }, inCommand),
 };
 
 export type PackRequest = Message<typeof fileRequests, "PACK">;
@@ -202,4 +206,5 @@ export const fileAnswers: Readonly<Record<FileAnswer["type"], Reader<Omit<FileAn
   CHANGE: readAnswer,
   RESTORE: readAnswer,
   PURGE: readAnswer,
+  WITHDRAW: readAnswer,
 };

@@ -104,7 +104,11 @@ export const historyRequests = {
   /** Stores the version with this `stamp` again. */
   RESTORE: objectOf({ item: readName, stamp: readStamp, replaces: emptyOr(readStamp) }, inCommand),
   /** Deletes a file and all its versions for good. */
-  PURGE: objectOf({ item: readName }, inCommand),
+  PURGE: objectOf({ item: readName }, {
+    /** The client has found the name in a preview, so the purge succeeds without a version. */
+    inPreview: readTrue,
+    ...inCommand,
+  }),
   /**
    * Lists versions that were replaced: a server asks another one for those that it has missed. `after` may be a time.
    */

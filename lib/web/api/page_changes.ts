@@ -26,7 +26,7 @@ const ownerKinds: Readonly<Partial<Record<Topic, readonly (keyof typeof internal
   folder: ["mounts"],
   share: ["keys", "linkNotes", "linkMoves", "linkTimes", "logins", "computers", "computerUses", "invitations"],
   // A preview is a staged list.
-  past: ["deploys", "deployRecords", "previewNames", "staged", "lastCommands"],
+  past: ["deploys", "deployRecords", "previewNames", "previewEnds", "staged", "lastCommands"],
   status: ["mirrors", "dismissed", "certificates", "domains"],
 };
 

@@ -7,16 +7,18 @@ import type { KeyRights } from "../../../files/key_rights.ts";
 import { ResourceError } from "../../../files/problem.ts";
 import { lineOfStep } from "../../../protocol/change_list.ts";
 import { optional } from "../../../protocol/field.ts";
+import { previewId } from "../../../protocol/records/deploy_names.ts";
 import { headersName, isHeadersFile } from "../../../protocol/records/name.ts";
 import type {
   DeploysAnswer,
   DeploysRequest,
   ListedDeploy,
+  ListedPreview,
   RollbackAnswer,
   RollbackRequest,
 } from "../../../protocol/requests.ts";
 import { listedDeploysMax } from "../../../protocol/wire/deploy_messages.ts";
-import { stampMillis } from "../../../ring/stamp.ts";
+import { type Stamp, stampMillis } from "../../../ring/stamp.ts";
 import { incomplete, waitUntil } from "../../driver/readiness.ts";
 import type { StandIns } from "../stand_in.ts";
 import { DeployContent, historiesIn } from "./deploy_content.ts";
@@ -27,25 +29,38 @@ import type { SiteChanges } from "./site_changes.ts";
 /** The most bytes of the names that an answer lists for each kind of file. */
 const namesBytesMax = 64 * 1024;
 
+/** The contents of deploys, by their stamps. */
+type Contents = ReadonlyMap<Stamp, Readonly<Record<"isInPlace" | "isGone", boolean>>>;
+
 /** Answers DEPLOYS and ROLLBACK for one server. Both methods throw a {@linkcode ResourceError} to refuse. */
 export class DeployAnswers {
   readonly #backend: Files & StandIns;
   readonly #changes: SiteChanges;
+  /** The contents of the last page of deploys. The web UI asks for them often, and they take a read of all versions. */
+  #lastContents: { readonly key: string; readonly contents: Promise<Contents> } | undefined;
 
   constructor(changes: SiteChanges, backend: Files & StandIns) {
     [this.#changes, this.#backend] = [changes, backend];
   }
 
-  async list({ prefix, before }: Omit<DeploysRequest, "type">, key?: KeyRights): Promise<DeploysAnswer> {
-    const isWanted = ({ folder }: { readonly folder: string }) =>
-      folder.normalize().startsWith(prefix.normalize()) && mayDeploy(key, folder);
-    const all = (await this.#changes.records.read()).filter(isWanted);
+  async list(request: Omit<DeploysRequest, "type">, key?: KeyRights): Promise<DeploysAnswer> {
+    const deploys = request.previewsAfter === undefined ? await this.listDeploys(request, key) : { deploys: [] };
+    const previews = request.before === undefined ? await this.#listPreviews(request, key) : { previews: [] };
+    return { type: "DEPLOYS", status: 200, ...deploys, ...previews };
+  }
+
+  /** A page of the deploys, without previews. */
+  async listDeploys(
+    { prefix, before }: Omit<DeploysRequest, "type">,
+    key?: KeyRights,
+  ): Promise<Pick<DeploysAnswer, "deploys" | "next">> {
+    const all = (await this.#changes.records.read()).filter(({ folder }) => isWanted(folder, { prefix, key }));
     const live = new Set(Map.groupBy(all, ({ folder }) => folder).values().map(liveOf));
     const shown = keepForKey(all, key).filter(({ shows, stamp }) => !shows && (!before || stamp < before));
-    const contents = await this.#readContents(shown.slice(0, listedDeploysMax), all);
+    const contents = await this.#contentsOf(shown.slice(0, listedDeploysMax), all);
     // A server that lacks older versions cannot tell which of them are gone.
     const { server, past } = this.#backend;
-    const knowsGone = contents.values().some(({ gone }) => gone.count > 0) && server.isCurrent &&
+    const knowsGone = contents.values().some(({ isGone }) => isGone) && server.isCurrent &&
       await past.findLack() === undefined;
     const deploys = shown.slice(0, listedDeploysMax).map((deploy): ListedDeploy => ({
       id: deploy.id,
@@ -55,30 +70,42 @@ export class DeployAnswers {
       ...optional("computer", key ? undefined : deploy.computer),
       ...optional("what", deploy.what),
       ...optional("label", deploy.label),
-      ...(live.has(deploy) && contents.get(deploy)?.isInPlace && { isLive: true }),
-      ...(knowsGone && contents.get(deploy)?.gone.count !== 0 && { isGone: true }),
+      ...(live.has(deploy) && contents.get(deploy.stamp)?.isInPlace && { isLive: true }),
+      ...(knowsGone && contents.get(deploy.stamp)?.isGone && { isGone: true }),
     }));
-    const previews = (before ? [] : await this.#changes.previews.list()).filter(isWanted).filter((preview) =>
-      (preview.alias || !preview.name) && (!key || preview.made >= stampMillis(key.pastFrom(preview.folder)))
-    ).slice(0, listedDeploysMax);
     const next = shown.length > deploys.length ? shown[deploys.length - 1]?.stamp : undefined;
-    return { type: "DEPLOYS", status: 200, deploys, previews, ...optional("next", next) };
+    return { deploys, ...optional("next", next) };
   }
 
-  /** Reads each folder once for all its deploys. */
-  async #readContents(
-    listed: readonly DeployRecord[],
-    all: readonly DeployRecord[],
-  ): Promise<ReadonlyMap<DeployRecord, DeployContent>> {
-    const found = new Map<DeployRecord, DeployContent>();
-    for (const [folder, own] of Map.groupBy(listed, ({ folder }) => folder)) {
-      const facts = { deploys: all.filter((deploy) => deploy.folder === folder), past: this.#backend.past };
-      const contents = own.map((deploy) => found.getOrInsert(deploy, new DeployContent(deploy, facts)));
-      for await (const history of historiesIn(this.#backend, folder)) {
-        for (const content of contents) content.add(history);
-      }
+  async #listPreviews(
+    { prefix, previewsAfter = "", onlyHere }: Omit<DeploysRequest, "type">,
+    key: KeyRights | undefined,
+  ): Promise<Pick<DeploysAnswer, "previews" | "nextPreview">> {
+    const { previews } = this.#changes;
+    const asked = { type: "DEPLOYS", prefix, previewsAfter, onlyHere: true } as const;
+    const [here, others] = await Promise.all([previews.list(), onlyHere ? [] : previews.listElsewhere(asked)]);
+    const all = new Map([...others.flatMap(({ previews }) => previews), ...here].map((one) => [cursorOf(one), one]));
+    const following = [...all].filter(([cursor]) => cursor > previewsAfter).sort(([a], [b]) => a < b ? -1 : 1);
+    const ends = others.flatMap(({ nextPreview }) => nextPreview ?? []);
+    const wanted = following.filter(([, { folder, made }]) =>
+      isWanted(folder, { prefix, key }) && (!key || made >= stampMillis(key.pastFrom(folder)))
+    );
+    if (wanted.length > listedDeploysMax) ends.push(wanted[listedDeploysMax - 1]?.[0] ?? "");
+    // Beyond the end of another server's page, previews may be missing.
+    const [end] = ends.sort();
+    const page = wanted.filter(([cursor]) => end === undefined || cursor <= end).map(([, preview]) => preview);
+    return { previews: page, ...optional("nextPreview", end) };
+  }
+
+  #contentsOf(listed: readonly DeployRecord[], all: readonly DeployRecord[]): Promise<Contents> {
+    const { server, past } = this.#backend;
+    const key = [server.filesVersion, past.keptFrom(), ...listed.map(({ stamp }) => stamp)].join();
+    if (this.#lastContents?.key !== key) {
+      const contents = readContents(this.#backend, { listed, all });
+      this.#lastContents = { key, contents };
+      contents.catch(() => this.#lastContents = undefined);
     }
-    return found;
+    return this.#lastContents.contents;
   }
 
   /** `mayUse` tells whether a client over HTTP has the password of a file. */
@@ -140,6 +167,32 @@ export class DeployAnswers {
     if (done.status !== 200) throw errorOf(done);
     return { ...planned, ...optional("copies", done.copies), ...optional("stamp", done.stamp) };
   }
+}
+
+/** Reads each folder once for all its `listed` deploys. */
+async function readContents(
+  backend: Files,
+  { listed, all }: Readonly<Record<"listed" | "all", readonly DeployRecord[]>>,
+): Promise<Contents> {
+  const found = new Map<Stamp, { isInPlace: boolean; isGone: boolean }>();
+  for (const [folder, own] of Map.groupBy(listed, ({ folder }) => folder)) {
+    const facts = { deploys: all.filter((deploy) => deploy.folder === folder), past: backend.past };
+    const contents = new Map(own.map((deploy) => [deploy.stamp, new DeployContent(deploy, facts)]));
+    for await (const history of historiesIn(backend, folder)) {
+      for (const content of contents.values()) content.add(history);
+    }
+    for (const [stamp, { isInPlace, gone }] of contents) found.set(stamp, { isInPlace, isGone: gone.count > 0 });
+  }
+  return found;
+}
+
+/** The position of a preview in the list: the newest comes first. It has only the start of the hash, which opens it. */
+function cursorOf({ made, id }: ListedPreview): string {
+  return `${Number.MAX_SAFE_INTEGER - made}-${previewId(id)}`;
+}
+
+function isWanted(folder: string, { prefix, key }: { prefix: string; key: KeyRights | undefined }): boolean {
+  return folder.normalize().startsWith(prefix.normalize()) && mayDeploy(key, folder);
 }
 
 function mayDeploy(key: KeyRights | undefined, folder: string): boolean {
