@@ -19,6 +19,7 @@ const adminMembers: Record<keyof Admin, true> = {
   listPreviews: true,
   resolvePreview: true,
   publish: true,
+  endPreview: true,
   listDeploys: true,
   rollBack: true,
   health: true,

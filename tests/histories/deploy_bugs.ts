@@ -74,6 +74,27 @@ export const deployBugs: readonly PlantedBug[] = [
     replace: "isWhole: false",
   },
   {
+    name: "a rollback leaves out a file of the emptied trash",
+    rule: "built",
+    file: "lib/files/versions/deployed_spans.ts",
+    find: "return before === undefined ? spans.map(",
+    replace: "return true ? spans.map(",
+  },
+  {
+    name: "a rollback leaves out an evicted file",
+    rule: "built",
+    file: "lib/server/backend/changes/deploy_content.ts",
+    find: "return lacking > 0",
+    replace: "return false",
+  },
+  {
+    name: "a preview outlives its key",
+    rule: "built",
+    file: "lib/server/backend/changes/preview_ends.ts",
+    find: "keyStamp !== undefined && ",
+    replace: "false && ",
+  },
+  {
     name: "the oldest deploy wins after a partition",
     rule: "built",
     file: "lib/server/backend/changes/deploy_records.ts",

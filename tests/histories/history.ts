@@ -55,6 +55,7 @@ import {
 import { Ring, type Server } from "./servers.ts";
 import { StatusModel } from "./status_model.ts";
 import { builtSites } from "./steps/built_sites.ts";
+import { rollbacks } from "./steps/rollbacks.ts";
 import { splitDeploys } from "./steps/split_deploys.ts";
 import { deploysAndFaults } from "./steps/deploys_and_faults.ts";
 import { dueFiles } from "./steps/due_files.ts";
@@ -103,7 +104,7 @@ export async function playSeed({ seed, steps, isQuick, hasMirrors, isLarge }: Se
   return history.played;
 }
 
-/** Plays the deploys of a seed: between faults, by two deployers, and on three sides of a partition. */
+/** Plays the deploys of a seed: between faults, by two deployers, on three sides of a partition, and amid purges. */
 export async function playDeploys({ seed }: Seeded): Promise<Played> {
   const setup = { servers: 1 };
   await using history = await History.start(setup);
@@ -115,6 +116,7 @@ export async function playDeploys({ seed }: Seeded): Promise<Played> {
   if (history.holds) {
     await history.play({ id: 3, do: "splitDeploys", ...splitDeploys.choose(dice) }, "none");
   }
+  if (history.holds) await history.play({ id: 4, do: "rollbacks", ...rollbacks.choose(dice) }, "none");
   return history.played;
 }
 

@@ -147,8 +147,10 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
       ["put"],
       ["undo", "key", 0],
       ["rollback", 1],
+      ["end", "page"],
     ],
   },
+  { do: "rollbacks", events: [["deploy", "d.txt", "b.txt"], ["purge", "c.txt"], ["rollback", "cli", 1], ["empty"]] },
   {
     do: "splitDeploys",
     events: [[0, "put", "members"], [1, "add", "staff"], [2, "rename", "members"]],

@@ -23,27 +23,32 @@ export class Ring implements AsyncDisposable {
   /** The data directory of each server, if they have one. */
   readonly directories: string[] = [];
 
-  private constructor(private readonly secret: Secret | undefined) {}
+  private constructor(private readonly options: RingOptions, private readonly secret = options.server?.secret) {}
 
   /** Starts a ring, and waits until every server lists every other one as alive. */
-  static async start({ size = 1, onDisk = false, server = {} }: RingOptions = {}): Promise<Ring> {
-    const ring = new Ring(server.secret);
-    for (let i = 0; i < size; i++) {
-      const previous = ring.servers[0]?.address;
-      const directory = onDisk ? await Deno.makeTempDir({ prefix: "ring-test-" }) : undefined;
-      if (directory !== undefined) ring.directories.push(directory);
-      ring.servers.push(
+  static async start(options: RingOptions = {}): Promise<Ring> {
+    const ring = new Ring(options);
+    await ring.add(options.size);
+    return ring;
+  }
+
+  /** Lets more servers join, and waits until every server lists every other one as alive. */
+  async add(count = 1): Promise<void> {
+    for (let i = 0; i < count; i++) {
+      const previous = this.servers[0]?.address;
+      const directory = this.options.onDisk ? await Deno.makeTempDir({ prefix: "ring-test-" }) : undefined;
+      if (directory !== undefined) this.directories.push(directory);
+      this.servers.push(
         await startServer({
           ip,
           port: 0,
           ...(previous === undefined ? {} : { previous }),
           ...(directory === undefined ? {} : { dataDirectory: () => directory }),
-          ...server,
+          ...this.options.server,
         }),
       );
     }
-    for (let i = 0; i < size; i++) await untilAlive(ring.server(i).address, size, server.secret);
-    return ring;
+    for (const { address } of this.servers) await untilAlive(address, this.servers.length, this.secret);
   }
 
   server(index = 0): RunningServer {

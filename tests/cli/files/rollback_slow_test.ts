@@ -2,22 +2,11 @@
 import { assert, assertEquals, assertMatch, assertObjectMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { Pipeline } from "../../../lib/client/pipeline.ts";
 import { replaceMethod } from "../../server/double.ts";
-import { type Owner, testAsOwner } from "../owner.ts";
-
-type Site = Readonly<Record<string, string>>;
+import { testAsOwner } from "../owner.ts";
+import { sync } from "./deployed_site.ts";
 
 const first = { "index.html": "1", "old.html": "old" };
 const second = { "index.html": "2", "new.html": "new" };
-
-/** Runs `ring sync` for exactly these files. `id` is that of the deploy or the preview. */
-async function sync(owner: Owner, site: Site, flags = "") {
-  owner.save({ "site/x": "" });
-  owner.save({ site: undefined });
-  owner.save(Object.fromEntries(Object.entries(site).map(([name, text]) => [`site/${name}`, text])));
-  const { json = {}, exitCode, output } = await owner.run(`sync ~/site/${flags}`);
-  assertEquals(exitCode, 0, output);
-  return { id: `${json.undo ?? json.id}`, json, output };
-}
 
 testAsOwner("ring deploys lists previews and deploys with their labels, and marks the live ones", async (owner) => {
   assertStringIncludes((await owner.run("deploys")).output, "There are no deploys or previews");

@@ -7,7 +7,7 @@ import { withScene } from "./scene.ts";
 const live = "#live li[aria-current]";
 
 Deno.test({
-  name: "on the page, a preview can be opened and published, and a deploy made live again or undone",
+  name: "on the page, a preview can be opened, published or ended, and a deploy made live again, undone or given up",
   ...needsBrowser(),
   fn: () =>
     withRealScene(async ({ machine, servers: [server], sites: [first = "", second], accessFlags, watched }) => {
@@ -66,11 +66,38 @@ Deno.test({
 
       await Deno.writeTextFile(machine.path("index.html"), "hotfix");
       await run("put", "index.html", "--to", "www/docs/");
-      await page.click(`${live} button`);
-      await watched.waitForText("#question-text", "also reverts the later edits of www/docs/index.html.");
+      await run("put", "index.html", "--as", "www/docs/upload.html");
+      await watched.waitForCount(live, 0);
+      await page.click("#live li:first-child button:text('Make live')");
+      await watched.waitForText("#question-text", 'The folder keeps 1 other file: "www/docs/upload.html".');
       await page.click("#question-confirm");
-      await waitForFile(`${second}/docs/index.html`, "new");
-      await watched.waitForText(live, "www/docs/, v2");
+      await waitForFile(`${second}/docs/index.html`, "old");
+      await watched.waitForText("#toast-text", "The folder keeps 1 other file");
+      await page.click(`${live} button`);
+      await waitForFile(`${second}/docs/index.html`, "hotfix");
+
+      await sync("draft", "--preview", "--name", "fix/menu");
+      await watched.waitForText("#previews li", "fix/menu, www/docs/");
+      const url = await page.getAttribute("#previews a", "href") ?? "";
+      await page.click("#previews button:text('End')");
+      await page.click("#question-confirm");
+      await watched.waitForCount("#previews li", 0);
+      const ended = await fetch(url);
+      assertEquals([ended.status, (await ended.text()).includes("ended")], [410, true]);
+
+      await run("delete", "www/docs/index.html");
+      await page.setViewportSize({ width: 1440, height: 900 });
+      await page.click("#tabs a:text('Files')");
+      await page.click("#bin-open");
+      await page.click("dialog.bin button:text('Empty'):enabled");
+      await watched.waitForText("#question-text", "cannot be made live");
+      assertStringIncludes(await page.innerText("#question-text"), '"v2"');
+      await page.click("#question-confirm");
+      await watched.waitForText("dialog.bin", "deleted for good");
+      await page.click("dialog.bin button:text('Close')");
+      await page.click("#tabs a:text('Deploys')");
+      await watched.waitForCount("#live li button", 0);
+      await watched.waitForText("#live li", "Cannot be made live");
       watched.assertNoComplaint();
     }),
 });

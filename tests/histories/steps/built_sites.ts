@@ -3,7 +3,7 @@
  *
  * The model keeps the builds, and a stack of the deploys that are not undone. After each event, both servers have to show
  * the build at the top of that stack. A preview has to show its own build. Only the one file that the owner puts and
- * deletes by hand may differ.
+ * deletes by hand may differ. Nobody gets a page from a preview that has ended, or whose folder was purged.
  */
 import { dirname } from "node:path";
 import { makeUnreadable } from "../../support/unreadable.ts";
@@ -50,6 +50,10 @@ const obstacles = {
   name: ["a\\b.css", "style.css"],
 } as const;
 
+/** The ways in which the last preview ends. A purge of its new folder ends only that part. */
+const endings = ["cli", "page", "revoke", "purge"] as const;
+type Ending = typeof endings[number];
+
 /** `back` counts deploys or previews from the newest one. */
 type SiteEvent =
   | readonly ["deploy" | "preview", Deployer, Edit]
@@ -57,6 +61,7 @@ type SiteEvent =
   | readonly ["obstruct", Deployer, keyof typeof obstacles]
   | readonly ["undo", "cli" | "page" | "key", back: number]
   | readonly ["publish" | "rollback", back: number]
+  | readonly ["end", Ending]
   | readonly ["put" | "delete"];
 
 const eventCount = 16;
@@ -71,6 +76,7 @@ function chooseEvent(dice: Dice): SiteEvent {
     { weight: 2, event: ["obstruct", deployer, dice.pick(Object.keys(obstacles) as (keyof typeof obstacles)[])] },
     { weight: 6, event: ["undo", dice.pick(["cli", "page", "key"] as const), back] },
     { weight: 1, event: ["publish", back] },
+    { weight: 2, event: ["end", dice.pick(endings)] },
     { weight: 3, event: ["rollback", dice.pick([0, 1, 2, 4])] },
     { weight: 3, event: [dice.pick(["put", "delete"] as const)] },
   ]).event;
@@ -160,6 +166,8 @@ class Team {
         return await this.#publish(event[1]);
       case "rollback":
         return await this.#rollBack(event[1]);
+      case "end":
+        return await this.#endPreview(event[1]);
       case "put":
       case "delete":
         return await this.#changeByHand(event[0]);
@@ -194,6 +202,38 @@ class Team {
     const [, hash = ""] = /_ring\/preview\/(\w+)/.exec(this.#require(await this.#sync(by, "--preview")).text) ?? [];
     const notice = live.get(byHand) === build.get(byHand) ? "taken" : "own";
     this.#previews = [...this.#previews.slice(-1), { hash, build, notice }];
+  }
+
+  /** Makes a preview with a draft, with a key of its own, and takes the draft back. */
+  async #endPreview(ending: Ending): Promise<void> {
+    const { laptop, ci } = this.#actors;
+    const [head, name] = [this.#head, `drafts${this.#count}`];
+    const [password = ""] =
+      /key\.[\w.-]+/.exec((await this.#run("laptop", "key", "add", name, "--write", "www/")).text) ?? [];
+    const author = ci.with({ person: personWithKey(name, { password, grant: { place: "www/", kind: "write" } }) });
+    this.#build("text");
+    this.#head = head;
+    this.#save(`${name}/draft.txt`, "draft");
+    this.#paths.delete(`${name}/draft.txt`);
+    const made = await hurry("a command ends", author.ring("sync", this.#folder, "--preview", "--json"));
+    const [, hash = ""] = /_ring\/preview\/(\w+)/.exec(this.#require(made).text) ?? [];
+    const request = { path: `${name}/draft.txt`, cookie: `ring_preview=${hash}` };
+    const countShown = async () =>
+      (await Promise.all([laptop, ci].map(({ server }) => this.#get(server, request))))
+        .filter(({ status }) => status === 200).length;
+    if (await countShown() !== 2) this.found.push("a preview lacks its draft");
+    const words = {
+      cli: ["deploys", "end", hash],
+      revoke: ["key", "remove", name],
+      purge: ["purge", `www/${name}/`, "--yes"],
+    };
+    this.#require(
+      ending === "page"
+        ? await hurry("a request ends", laptop.http({ method: "POST", path: `_ring/end-preview?id=${hash}` }))
+        : await this.#run("laptop", ...words[ending]),
+    );
+    if (await countShown() !== 0) this.found.push(`a preview shows its draft after "${ending}"`);
+    if ((await this.#run("laptop", "publish", hash, "--yes")).isOk) this.found.push("a withdrawn draft is published");
   }
 
   /** Makes an earlier deploy live again. That also reverts what the owner has done by hand. */

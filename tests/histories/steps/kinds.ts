@@ -21,6 +21,7 @@ import { movedSite } from "./moved_site.ts";
 import { sharedQuota } from "./shared_quota.ts";
 import { slippedDeploy } from "./slipped_deploy.ts";
 import { builtSites } from "./built_sites.ts";
+import { rollbacks } from "./rollbacks.ts";
 import { fullServers } from "./full_servers.ts";
 import { onlyCopies } from "./only_copies.ts";
 import { slowTransfers } from "./slow_transfers.ts";
@@ -126,6 +127,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     slowTransfers,
     fullServers,
     builtSites,
+    rollbacks,
     splitDeploys,
     changeDomains,
     stopInDownload,

@@ -173,6 +173,7 @@ function encode(message: Message): Uint8Array {
     case "CHANGE":
     case "JUDGE":
     case "PUBLISH":
+    case "WITHDRAW":
     case "DEPLOYS":
     case "ROLLBACK":
     case "RESTORE":

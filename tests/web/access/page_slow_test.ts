@@ -90,6 +90,7 @@ const rows: readonly Row[] = [
   ["-- bps- ---- ------ - -", 200, `POST /_ring/restore?at=${now}`],
   ["-- bps- ---- ------ - -", 404, "POST /_ring/undo?id=0000000000"],
   ["-- bps- ---- ------ - -", 404, `POST /_ring/publish?id=${"b".repeat(64)}`],
+  ["-- bps- ---- ------ - -", 404, `POST /_ring/end-preview?id=${"b".repeat(64)}`],
   ["-- bps- ---- ------ - -", 409, "POST /_ring/invite"],
   ["-- bps- ---- ------ - -", 400, "POST /_ring/share"],
   ["-- bps- ---- ------ - -", 400, "POST /_ring/unshare"],

@@ -33,6 +33,7 @@ const ofClients: { readonly [Type in Exclude<ClientRequest["type"], "ENDED" | "C
   JUDGE: { size: 0, contents: [] },
   KEEP: { item, sha256 },
   PUBLISH: { list: sha256 },
+  WITHDRAW: { list: sha256 },
   DEPLOYS: { prefix: "" },
   ROLLBACK: { id: "0abcdefghi" },
   OFFER: { item, length: 1, transfer: sha256 },

@@ -76,7 +76,7 @@ testAsOwner("only a deploy or its undo in a folder for visitors has a record", a
   const id = await deploy(owner, { "index.html": "1", "a/b.txt": "b" });
   await deploy(owner, { "index.html": "1" }, " --to private/");
   await owner.run("delete www/a/ --yes");
-  assertEquals(await list(owner), [`${id}*`]);
+  assertEquals(await list(owner), [id]);
   const second = await deploy(owner, { "index.html": "2" });
   const undo = (await owner.run(`undo ${second}`)).json?.undo;
   assertEquals(await list(owner), [`${undo}*`, second, id]);
@@ -103,12 +103,14 @@ testAsOwner("a key rolls back its folder, and brings back nothing that had ended
     await owner.addKey({ name: "ci", read: [], write: ["www/"] }),
     await owner.addKey({ name: "blog", read: ["www/"], write: ["www/blog/"] }),
   ];
-  await deploy(owner, { "index.html": "2" });
+  const later = await deploy(owner, { "index.html": "2" });
+  await deploy(owner, { "index.html": "3" });
   owner.logIn(other);
   assertEquals([await list(owner), await rollBack(owner, id)], [[], 404]);
   owner.logIn(ci);
-  assertEquals([(await list(owner)).length, await rollBack(owner, ended), await rollBack(owner, id)], [2, 404, 200]);
-  assertEquals(await visit(owner, " scan.txt"), ["1", 404]);
+  assertEquals([(await list(owner)).length, await rollBack(owner, ended), await rollBack(owner, id)], [3, 404, 403]);
+  assertEquals(await visit(owner, " scan.txt"), ["3", 404]);
+  assertEquals([await rollBack(owner, later), ...await visit(owner, " scan.txt")], [200, "2", 404]);
 });
 
 testAsOwner("files that were opened as the manual allows stay open", async (owner) => {
@@ -145,9 +147,10 @@ testAsOwner(
     for (let count = 0; count < 130; count++) ids.push(await deployPage(owner, `${count}`));
     const { deploys } = (await owner.run("deploys")).json ?? {};
     assertEquals(Array.isArray(deploys) && deploys.map(({ id }) => id), ids.toReversed());
-    for (const id of ids.slice(-50)) {
-      assertEquals((await request(owner, { type: "ROLLBACK", id, dryRun: true })).status, 200, id);
-    }
+    const statuses: number[] = [];
+    for (const id of ids) statuses.push((await request(owner, { type: "ROLLBACK", id, dryRun: true })).status);
+    assertEquals(new Set(statuses.slice(-50)), new Set([200]));
+    assert(statuses.filter((status) => status === 410).length >= ids.length - 101);
     assertEquals([await rollBack(owner, ids[80] ?? ""), ...await visit(owner, "")], [200, "80"]);
   },
 );
@@ -168,10 +171,12 @@ testAtSmallServer("a full server passes a rollback on, also that of a key", asyn
   const ci = await owner.addKey({ name: "ci", read: [], write: ["www/"] });
   await putAtHome(owner, { "videos/a.mp4": large("video") });
   await untilRented(owner, "joining");
-  await deploy(owner, { "index.html": "2" });
+  const later = await deploy(owner, { "index.html": "2" });
+  await deploy(owner, { "index.html": "3" });
   owner.address = owner.ring.server(0).address;
   owner.logIn(ci);
-  assertEquals([await rollBack(owner, id), ...await visit(owner, " scan.txt")], [200, "1", 404]);
+  assertEquals([await rollBack(owner, id), await rollBack(owner, later)], [403, 200]);
+  assertEquals(await visit(owner, " scan.txt"), ["2", 404]);
   owner.logIn();
   assertEquals(await owner.send({ method: "POST", target: `/_ring/publish?id=${id}` }), 200);
   assertEquals(await visit(owner, "scan.txt"), ["scan"]);
