@@ -6,7 +6,7 @@ import type { FileRecord } from "../ring/file_record.ts";
 import type { PlaceAudience } from "./audiences.ts";
 import type { AccessKey } from "./internal_files/access_key.ts";
 import type { MirrorList } from "./internal_files/mirror_list.ts";
-import type { Cover, DatePage } from "./photo_facts.ts";
+import type { Cover, DatePage, HeldBackPage } from "./photo_facts.ts";
 import type { Origin } from "./records/origin.ts";
 import type {
   AccessList,
@@ -50,6 +50,7 @@ export interface Replies {
   >;
   "forget-computer": Forgotten;
   "health.json": Health;
+  "held-back.json": HeldBackPage;
   "invite": { invitation: string | undefined; until: number };
   "judge": VerdictCounts;
   "link": { name: string; link: string; url: string | undefined };

@@ -196,6 +196,11 @@ export const routes: readonly Route[] = [
   { path: "_ring/picture", ...forPhotos, handle: ({ photos }, { request, side }) => photos.thumbnail(request, side) },
   { path: "_ring/taken.json", ...forPhotos, handle: compressed(({ photos }, { request }) => photos.dates(request)) },
   {
+    path: "_ring/held-back.json",
+    ...forPhotos,
+    handle: compressed(({ photos }, { request }) => photos.heldBack(request)),
+  },
+  {
     path: "_ring/zip",
     ...forPhotos,
     methods: `${get}, ${post}`,

@@ -16,7 +16,7 @@ const paths = [
   "",
   ...`/ /lab /lab/ /page.css /manifest.json /health /ready /serving /status.json /files.json /folder.json /audiences.json /locks.json /metrics /events
   /log.json /versions.json?name=docs/a /at/2027-01-01/docs/a /at/2027-01-01/b /previews.json /protected.json /shares.json /mirrors.json /health.json
-  /login /logout /logins.json /end-login /preview /preview/abc/ /tus /tus/ /tus/abc /add/docs/new /put /picture /taken.json /zip
+  /login /logout /logins.json /end-login /preview /preview/abc/ /tus /tus/ /tus/abc /add/docs/new /put /picture /taken.json /held-back.json /zip
   /undo /restore?name=docs/a /restore?at=2027-01-01 /judge?from=docs/a /move /publish /end-preview /forget /computers.json /access.json /forget-computer /leave /invite /pass /share /link /photo-link /extend /relink /unshare /access
   /deleted.json?name=docs/ /undelete?name=docs/ /empty
   /none /health/ /at /keys/_ring/reader`.split(/\s+/),

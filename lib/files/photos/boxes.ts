@@ -9,14 +9,10 @@
  */
 import { isRealDate, viewOf } from "../../protocol/exif.ts";
 import type { PhotoFacts } from "../../protocol/photo_facts.ts";
+import { BytesReader } from "../../storage/body.ts";
 import type { BodyRange } from "../../storage/store.ts";
-import { lettersOf, type Window, windowBytes } from "./format.ts";
-import { exifPart, type Part, stepsMax } from "./metadata.ts";
-
-/** The file is damaged, or may have metadata that cannot be found. */
-export class UnknownLayout extends Error {
-  override readonly name = "UnknownLayout";
-}
+import { lettersOf, UnknownLayout, Window, windowBytes } from "./format.ts";
+import { exifPart, type Part, partsOfJpeg, stepsMax } from "./metadata.ts";
 
 /** A box. The range is that of its content. */
 interface Box extends BodyRange {
@@ -33,7 +29,7 @@ const containers = ["moov", "trak", "mdia", "minf", "stbl", "moof", "traf"];
 const metadataBoxes = ["udta", "meta", "uuid", "free", "skip", "XMP_", "smta"];
 
 /** The other boxes that `moov` may have. Cameras in cars add one that points to their positions. */
-const knownInMovie = ["mvhd", "mvex", "iods", "ctab"];
+const knownInMovie = ["mvhd", "mvex", "iods", "ctab", "clip", "prfl", "wide"];
 
 /**
  * The tracks with pictures, sound and time. Others are left out: phones, action cameras and drones may record their way
@@ -42,11 +38,26 @@ const knownInMovie = ["mvhd", "mvex", "iods", "ctab"];
 const pictureTracks = ["vide", "pict", "auxv"];
 const plainTracks = [...pictureTracks, "soun", "tmcd"];
 
-/** The codecs whose frames have no Exif. Those of Motion JPEG do, which may also be called `mp4v`. */
-const plainCodecs = /^(?:avc[13]|hvc1|hev1|dv[ah][1ve]|av01|vp0[89]|s263|ap(?:c[hnso]|4[hx]))$/;
+/** The codecs whose frames have no Exif. Those of Motion JPEG do, and so do those of raw videos. */
+const plainCodecs = new RegExp(
+  "^(?:avc[13]|hvc1|hev1|dv[ah][1ve]|vv[ci]1|av01|apv1|vp0[89]|[hs]263|ap(?:c[hnso]|4[hx])|AVd[hn]|CFHD|" +
+    "m2v1|[hx]dv.|xd5.|dv(?:c[ p]|pp)|cvid|SVQ[13]|rle |2vuy|v210)$",
+);
 
-/** The items of a photo that are pictures. */
-const pictureItems = ["hvc1", "av01", "grid", "iden", "iovl", "tmap"];
+/** The codec `mp4v` may be Motion JPEG, too. Its box `esds` has this number for MPEG-4, MPEG-2 or MPEG-1. */
+// deno-lint-ignore no-control-regex
+const plainMpeg = /esds\0{4}\x03[\x80-\xff]{0,3}[\0-\x7f].{3}\x04[\x80-\xff]{0,3}[\0-\x7f][\x20\x60-\x65\x6a]/s;
+
+/** How many bytes at the start of a codec's description are searched for that. */
+const codecBytesMax = 1024;
+
+/** How many bytes of a frame are searched for a camcorder's fields, and the numbers of those for GPS. */
+const frameHeadBytes = 2048;
+const gpsFields = { first: 0xb0, last: 0xca } as const;
+
+/** The items of a photo that are pictures, and those that have metadata or mark regions. */
+const pictureItems = ["hvc1", "av01", "avc1", "vvc1", "grid", "iden", "iovl", "tmap", "sato"];
+const metadataItems = ["Exif", "mime", "uri ", "rgan"];
 
 /** The longest box that is read into memory, in bytes, and how deep boxes may be nested. */
 const boxBytesMax = 1024 * 1024;
@@ -70,46 +81,54 @@ const free = new TextEncoder().encode("free");
  */
 export async function* partsOfBoxes(file: Window): AsyncGenerator<Part> {
   const tree = new Tree(file);
-  let [end, hasFragments] = [0, false];
+  let [end, dataEnd, hasFragments, hasIndex] = [0, 0, false, false];
   try {
     for await (const box of tree.boxesIn({ start: 0, end: file.size })) {
       end = box.end;
       hasFragments ||= box.type === "moof";
+      if (box.type === "mdat") dataEnd = box.end;
+      const isPhoto = box.type === "meta" && await hasItems(tree, box);
+      hasIndex ||= isPhoto || box.type === "moov";
       if (containers.includes(box.type)) yield* partsOfMovie(tree, { box, depth: 0 });
-      else if (box.type === "meta" && await hasItems(tree, box)) yield* partsOfItems(tree, box);
+      else if (isPhoto) yield* partsOfItems(tree, box);
       else if (!neededAtTop.includes(box.type)) yield* freed(box);
     }
   } catch (error) {
     // `DataView` throws this if a box is shorter than its content says.
     throw error instanceof RangeError ? new UnknownLayout() : error;
   }
+  // Otherwise the pictures are in a part that would be overwritten, such as the box `mini` of a small AVIF file.
+  if (!hasIndex || tree.lastPictureAt > dataEnd) throw new UnknownLayout();
   // Fragments have further samples of any track.
   if (hasFragments && tree.hasLeftOutTrack) throw new UnknownLayout();
   yield { start: end, end: file.size };
 }
 
 /**
- * The metadata in the header of a video, where phones and cameras note their position. For a video with an unknown
- * layout, whose tracks have to stay as they are.
+ * Whether a file has a track with moving pictures. The chapters of an audiobook may have still ones.
+ *
+ * @throws {UnknownLayout}
  */
-export async function* partsOfVideoHeader(file: Window): AsyncGenerator<Part> {
+export async function hasVideo(file: Window): Promise<boolean> {
   const tree = new Tree(file);
-  async function* partsIn(range: BodyRange, [inner, ...deeper]: readonly string[]): AsyncGenerator<Part> {
+  async function search(range: BodyRange, [wanted, ...deeper]: readonly string[]): Promise<boolean> {
     for await (const box of tree.boxesIn(range)) {
-      // At the top, `meta` lists the items of a photo.
-      const isMetadata = inner === "moov"
-        ? ![...neededAtTop, ...containers, "meta"].includes(box.type)
-        : metadataBoxes.includes(box.type);
-      if (isMetadata) yield* freed(box);
-      else if (box.type === inner) yield* partsIn(box, deeper);
+      if (wanted === undefined && await isPlainCodec(tree, box)) return true;
+      if (box.type === wanted && await search(wanted === "stsd" ? codecsIn(box) : box, deeper)) return true;
     }
+    return false;
   }
-  try {
-    yield* partsIn({ start: 0, end: file.size }, ["moov", "trak"]);
-  } catch (error) {
-    // The rest of a damaged file stays as it is.
-    if (!(error instanceof UnknownLayout || error instanceof RangeError)) throw error;
-  }
+  return await search({ start: 0, end: file.size }, ["moov", "trak", "mdia", "minf", "stbl", "stsd"]);
+}
+
+/** The part of a box `stsd` that has a box for each codec of its track. */
+function codecsIn({ start, end }: Box): BodyRange {
+  return { start: start + 8, end };
+}
+
+async function isPlainCodec({ file }: Tree, { type, start, end }: Box): Promise<boolean> {
+  if (type !== "mp4v") return plainCodecs.test(type);
+  return plainMpeg.test(lettersOf(await file.read(start, Math.min(end - start, codecBytesMax))));
 }
 
 /** Reads the boxes of one file, up to a limit. */
@@ -119,8 +138,15 @@ class Tree {
   track = "";
   /** Whether a track is left out. */
   hasLeftOutTrack = false;
+  /** The last position at which a picture is known to begin. */
+  lastPictureAt = 0;
 
   constructor(readonly file: Window) {}
+
+  /** Notes the position of a picture. A file that was cut off lacks its last ones. */
+  notePicture(at: number): void {
+    if (at < this.file.size) this.lastPictureAt = Math.max(this.lastPictureAt, at);
+  }
 
   /** The boxes in a range, up to the first bytes that are no box. */
   async *boxesIn({ start, end }: BodyRange): AsyncGenerator<Box> {
@@ -128,6 +154,7 @@ class Tree {
       this.count(1);
       const head = await this.file.read(at, 16);
       const [short, type] = [viewOf(head).getUint32(0), lettersOf(head.subarray(4, 8))];
+      if (short === 1 && head.length < 16) return;
       const length = short === 1 ? Number(viewOf(head).getBigUint64(8)) : short || end - at;
       const content = at + (short === 1 ? 16 : 8);
       if (at + length < content || content > end) return;
@@ -166,9 +193,11 @@ async function* partsOfMovie(
     else if (type === "hdlr" && parent.type === "mdia") {
       tree.track = lettersOf((await tree.contentOf(box)).subarray(8, 12));
     } else if (type === "stsd" && pictureTracks.includes(tree.track)) {
-      for await (const codec of tree.boxesIn({ ...box, start: box.start + 8 })) {
-        if (!plainCodecs.test(codec.type)) throw new UnknownLayout();
+      for await (const codec of tree.boxesIn(codecsIn(box))) {
+        if (!await isPlainCodec(tree, codec)) throw new UnknownLayout();
       }
+    } else if ((type === "stco" || type === "co64") && pictureTracks.includes(tree.track)) {
+      await noteChunks(tree, box);
     } else if (type === "stsd" && !plainTracks.includes(tree.track)) {
       // An iPhone has further tracks, for faces and for how it was held, and names their contents here.
       const names = new TextDecoder("latin1").decode(await tree.contentOf(box));
@@ -176,6 +205,36 @@ async function* partsOfMovie(
     } else if (parent.type === "moov" && !knownInMovie.includes(type)) throw new UnknownLayout();
   }
   if (end < parent.end) yield { start: end, end: parent.end };
+}
+
+/**
+ * Notes where the pictures of a track end, and checks the first one.
+ *
+ * @throws {UnknownLayout} If that has a position.
+ */
+async function noteChunks(tree: Tree, { type, start, end }: Box): Promise<void> {
+  const width = type === "stco" ? 4 : 8;
+  const count = viewOf(await tree.file.read(start + 4, 4)).getUint32(0);
+  if (count === 0 || start + 8 + count * width > end) return;
+  const positionOf = async (chunk: number) => {
+    const view = viewOf(await tree.file.read(start + 8 + chunk * width, width));
+    return width === 4 ? view.getUint32(0) : Number(view.getBigUint64(0));
+  };
+  const [first, last] = [await positionOf(0), await positionOf(count - 1)];
+  tree.notePicture(last);
+  if (first < tree.file.size && hasGpsField(await tree.file.read(first, frameHeadBytes))) throw new UnknownLayout();
+}
+
+/**
+ * Whether the start of a frame has a field for GPS. Camcorders write their data into the frames of AVCHD, which stay as
+ * they are when a program copies them into an MP4 file. After `MDPM` and their count, each field has a number and four
+ * bytes. H.264 inserts a 3 after two zeros.
+ */
+function hasGpsField(frame: Uint8Array): boolean {
+  const [, data = ""] = lettersOf(frame).split("\x9afMDPM", 2);
+  const fields = data.replaceAll("\0\0\x03", "\0\0");
+  return Array.from({ length: fields.charCodeAt(0) || 0 }, (_, index) => fields.charCodeAt(1 + 5 * index))
+    .some((number) => number >= gpsFields.first && number <= gpsFields.last);
 }
 
 /** The metadata of a track; the whole track and its samples if these may have a place. */
@@ -287,18 +346,38 @@ async function* partsOfItems(tree: Tree, meta: Box): AsyncGenerator<Part> {
   const types = await readItemTypes(tree, list);
   for (const { id, method, extents } of readLocations(tree, await tree.contentOf(locations))) {
     const type = types.get(id) ?? "";
-    if (pictureItems.includes(type)) continue;
+    if (pictureItems.includes(type)) {
+      if (method === 0) extents.forEach(({ offset }) => tree.notePicture(offset));
+      continue;
+    }
     // Positions count from the start of the file, or from that of the box `idat`.
     const base = [0, data?.start][method];
-    if (base === undefined || type === "jpeg") throw new UnknownLayout();
+    const isJpeg = type === "jpeg" && extents.length === 1;
+    if (base === undefined || !(isJpeg || metadataItems.includes(type))) throw new UnknownLayout();
     for (const { offset, length } of extents) {
       const [start, end] = [base + offset, base + offset + length];
       if (length === 0 || end > tree.file.size) throw new UnknownLayout();
+      if (isJpeg) {
+        yield* partsOfJpegItem(tree, { start, end });
+        continue;
+      }
       // Exif begins with the distance to its TIFF file.
       const isExif = type === "Exif" && extents.length === 1;
       const distance = isExif ? viewOf(await tree.file.read(start, 4)).getUint32(0) : Infinity;
       yield distance <= exifHeadBytesMax ? exifPart({ start: start + 4 + distance, end }) : { start, end };
     }
+  }
+}
+
+/** The metadata of an item that is a JPEG file. Sony's cameras store a thumbnail in this way. */
+async function* partsOfJpegItem(tree: Tree, item: BodyRange): AsyncGenerator<Part> {
+  const picture = new Window(new BytesReader(await tree.contentOf(item), { isOwn: true }));
+  // The first segments may be stored elsewhere, in a property of the item.
+  if (lettersOf(await picture.read(0, 2)) !== "\xff\xd8") throw new UnknownLayout();
+  tree.count(Math.ceil(picture.size / 1024));
+  for await (const { start, end } of partsOfJpeg(picture)) {
+    tree.count(1);
+    yield { start: item.start + start, end: item.start + end };
   }
 }
 
@@ -311,6 +390,8 @@ async function readItemTypes(tree: Tree, list: Box): Promise<ReadonlyMap<number,
     const [view, [version = 0]] = [viewOf(entry), entry];
     if (version < 2) throw new UnknownLayout();
     const [id, at] = version === 2 ? [view.getUint16(4), 8] : [view.getUint32(4), 10];
+    // An item of the type `mime` is usually XMP, but may be a picture in any format.
+    if (new TextDecoder().decode(entry.subarray(at)).includes("\0image/")) throw new UnknownLayout();
     types.set(id, lettersOf(entry.subarray(at, at + 4)));
   }
   return types;

@@ -2,17 +2,18 @@
  * GPS: sends a photo or a video without the GPS position where it was taken, for links that leave it out.
  *
  * The metadata are overwritten while the file is read. So the file keeps its size and its pixels, and lists and ranges
- * stay right. Other files may have a position, too: a document, an archive or the subtitles of a drone. The link says
- * whether they are sent or refused.
+ * stay right. If that cannot be done for certain, the file is held back: a raw photo, another kind of video, a sidecar,
+ * or a file whose layout is unknown. The link says whether documents are sent or held back (`documents.ts`).
  */
 import { readRange } from "../../storage/body.ts";
-import type { GpsRemoval } from "../access/key.ts";
+import type { GpsRemoval } from "../../protocol/photo_facts.ts";
 import type { Problem } from "../problem.ts";
 import { withoutGps } from "../../protocol/exif.ts";
 import type { BodyRange, BodyReader, ChunkOptions } from "../../storage/store.ts";
-import { partsOfBoxes, partsOfVideoHeader, UnknownLayout } from "./boxes.ts";
-import { type Format, formatOf, lettersOf, signatureBytes, Window } from "./format.ts";
-import { type Part, partsOfJpeg, partsOfPng, partsOfWebp } from "./metadata.ts";
+import { partsOfBoxes } from "./boxes.ts";
+import { isDocument } from "./documents.ts";
+import { type Format, formatOf, signatureBytes, UnknownLayout, Window } from "./format.ts";
+import { endBytes, isEnd, type Part, partsOfGif, partsOfJpeg, partsOfPng, partsOfWebp } from "./metadata.ts";
 
 /** The refusal of a file whose GPS position cannot be left out. */
 export const keepsGps: Problem = {
@@ -26,56 +27,40 @@ export const partFinders: Partial<Record<Format, (file: Window) => AsyncIterable
   jpeg: partsOfJpeg,
   png: partsOfPng,
   webp: partsOfWebp,
+  gif: partsOfGif,
   heic: partsOfBoxes,
   avif: partsOfBoxes,
   film: partsOfBoxes,
 };
-
-/** The start of music and audiobooks in MP4 files. Their metadata are titles, covers and chapters. */
-const audioStart = /^.{4}ftypM4[ABP] /s;
 
 /** The most bytes of Exif in a file that are kept. Further Exif is replaced by zeros. */
 const keptBytesMax = 2 * 1024 * 1024;
 
 /**
  * Returns a reader that leaves out the place, and closes `body` when it is closed. Returns `body` itself if the file
- * is sent unchanged, and `undefined` if it has to be refused.
+ * is sent unchanged, and `undefined` if it is held back.
  */
 export async function removeGps(body: BodyReader, removal: GpsRemoval): Promise<BodyReader | undefined> {
   if (body.size === 0) return body;
   const start = await readRange(body, { start: 0, end: signatureBytes });
   const format = formatOf(start);
-  const findParts = format && partFinders[format];
-  if (removal === "wherePossible" && (findParts === undefined || audioStart.test(lettersOf(start)))) return body;
-  if (format === "gif") return await isPlainGif(new Window(body)) ? body : undefined;
-  if (findParts === undefined) return undefined;
-  const find = () => findReplaced(new Window(body), findParts);
-  // The other formats are never refused, and have to be read to their end: that waits until the content is needed.
-  if (findParts !== partsOfBoxes) return new PatchedBody(body, find);
   try {
+    if (removal === "sendsDocuments" && await isDocument(new Window(body), { start, format })) return body;
+    const findParts = format && partFinders[format];
+    if (findParts === undefined) return undefined;
+    const find = () => findReplaced(new Window(body), findParts);
+    // These have to be read to their end. That can wait until the content is needed, as a whole one is never held back.
+    if ((format === "jpeg" || format === "png") && await hasEnd(body)) return new PatchedBody(body, find);
     const parts = await find();
     return new PatchedBody(body, () => Promise.resolve(parts));
   } catch (error) {
-    if (!(error instanceof UnknownLayout)) throw error;
-    if (removal === "orRefuse") return undefined;
-    return new PatchedBody(body, () => findReplaced(new Window(body), partsOfVideoHeader));
+    if (error instanceof UnknownLayout) return undefined;
+    throw error;
   }
 }
 
-/** Whether a GIF file has only pictures and their timing: no comment, no XMP, and nothing after its end. */
-async function isPlainGif(file: Window): Promise<boolean> {
-  const byteAt = async (at: number) => (await file.read(at, 1))[0] ?? 0;
-  const paletteBytes = (flags: number) => flags & 0x80 ? 3 << (flags & 7) + 1 : 0;
-  for (let at = 13 + paletteBytes(await byteAt(10)); at < file.size; at++) {
-    const head = lettersOf(await file.read(at, 14));
-    if (head === ";") return true;
-    if (head.startsWith(",")) at += 11 + paletteBytes(head.charCodeAt(9));
-    else if (head.startsWith("!\xf9") || head === "!\xff\vNETSCAPE2.0") at += 2;
-    else return false;
-    // The content is a row of blocks that each begin with their length. The last is empty.
-    for (let length; (length = await byteAt(at)) > 0;) at += 1 + length;
-  }
-  return true;
+async function hasEnd(body: BodyReader): Promise<boolean> {
+  return isEnd(await readRange(body, { start: Math.max(0, body.size - endBytes), end: body.size }));
 }
 
 async function findReplaced(file: Window, findParts: (file: Window) => AsyncIterable<Part>): Promise<readonly Part[]> {

@@ -6,7 +6,7 @@
 import { crc32 } from "node:zlib";
 import { exifName, viewOf, withoutGps } from "../../protocol/exif.ts";
 import type { BodyRange } from "../../storage/store.ts";
-import { lettersOf, type Window, windowBytes } from "./format.ts";
+import { lettersOf, UnknownLayout, type Window, windowBytes } from "./format.ts";
 
 /** A part of a file. The file stays valid if the part is replaced: by zeros, unless it says otherwise. */
 export interface Part extends BodyRange {
@@ -27,12 +27,30 @@ const exifBytesMax = 1024 * 1024;
 /** Types of segments in a JPEG file. */
 const jpegTypes = { start: 0xd8, end: 0xd9, scan: 0xda, firstOfApp: 0xe0, exif: 0xe1 } as const;
 
+/** The segments of JPEG-LS that describe its pixels. Their types lie among those of applications. */
+const losslessTypes = [0xf7, 0xf8];
+
 /** The segments of applications that say how to read the colours. */
-const colourSegment = /^(?:JFIF\0|ICC_PROFILE\0|Adobe)/;
+const colourSegment = /^(?:JFIF\0|ICC_PROFILE\0|Adobe|mrfx)/;
+
+/** How many bytes {@linkcode isEnd} needs. */
+export const endBytes = 8;
+
+/** Whether these last bytes are those of a whole JPEG or PNG file, or of the data that Samsung's phones append. */
+export function isEnd(bytes: Uint8Array): boolean {
+  return /(?:\xff\xd9|SEFT|IEND\xaeB`\x82)$/.test(lettersOf(bytes));
+}
+
+/** @throws {UnknownLayout} If the file was cut off. Data that were appended to it would count as pixels. */
+async function assertEnd(file: Window): Promise<void> {
+  if (!isEnd(await file.read(Math.max(0, file.size - endBytes), endBytes))) throw new UnknownLayout();
+}
 
 /**
  * The metadata of a JPEG file. That is a row of segments: `ff`, a type, and the length. The pixels follow the segment
  * of a scan. After the end, phones append further pictures and short videos, which have GPS positions of their own.
+ *
+ * @throws {UnknownLayout} Never if the last bytes are an end ({@linkcode isEnd}).
  */
 export async function* partsOfJpeg(file: Window, { isHeadOnly = false } = {}): AsyncGenerator<Part> {
   let [at, isInScan] = [2, false];
@@ -42,12 +60,14 @@ export async function* partsOfJpeg(file: Window, { isHeadOnly = false } = {}): A
     const head = await file.read(marker, 16);
     const [, type = jpegTypes.end, high = 0, low = 0] = head;
     at = Math.min(marker + 2, file.size);
+    if (marker === file.size) await assertEnd(file);
     if (type === jpegTypes.end || type === jpegTypes.start) break;
     const [start, name] = [at + 2, lettersOf(head.subarray(4))];
     at = Math.min(at + Math.max(2, 256 * high + low), file.size);
     isInScan = type === jpegTypes.scan;
     if (isInScan && isHeadOnly) return;
-    if (type < jpegTypes.firstOfApp || colourSegment.test(name) || start >= at) continue;
+    const isNeeded = type < jpegTypes.firstOfApp || losslessTypes.includes(type) || colourSegment.test(name);
+    if (isNeeded || start >= at) continue;
     const isExif = type === jpegTypes.exif && name.startsWith(exifName);
     yield isExif ? exifPart({ start: start + exifName.length, end: at }) : { start, end: at };
   }
@@ -99,49 +119,114 @@ const neededInPng: ReadonlySet<string> = new Set([...[
 /** A type of chunk that no program knows, and that all may skip. */
 const unknownChunk = new TextEncoder().encode("noNe");
 
-/** The metadata of a PNG file. That is a row of chunks: the length, a type, the content, and a CRC. */
+/**
+ * The metadata of a PNG file. That is a row of chunks: the length, a type, the content, and a CRC.
+ *
+ * @throws {UnknownLayout} Never if the last bytes are an end ({@linkcode isEnd}).
+ */
 export async function* partsOfPng(file: Window): AsyncGenerator<Part> {
-  let [at, hasExif] = [Math.min(8, file.size), false];
-  for (let step = 0, type = ""; step < stepsMax && type !== "IEND"; step++) {
+  let [at, type, hasExif] = [Math.min(8, file.size), "", false];
+  // A large picture has any number of needed chunks, so only the others are counted.
+  for (let step = 0; step < stepsMax && type !== "IEND";) {
     const head = await file.read(at, 8);
     if (head.length < 8) break;
     type = lettersOf(head.subarray(4));
     const [start, end] = [at + 8, at + 8 + viewOf(head).getUint32(0)];
     if (!neededInPng.has(type)) {
-      if (end + 4 > file.size || end - start > exifBytesMax * 16) break;
+      if (end + 4 > file.size) break;
+      step++;
       // Exif has the orientation. A file has it only once.
       const isExif: boolean = type === "eXIf" && !hasExif && end - start <= exifBytesMax;
       hasExif ||= isExif;
       const content = isExif ? withoutGps(await file.read(start, end - start)) : undefined;
       const [newType, crc] = [isExif ? head.slice(4) : unknownChunk, new Uint8Array(4)];
-      viewOf(crc).setUint32(0, crc32(content ?? new Uint8Array(end - start), crc32(newType)));
+      viewOf(crc).setUint32(0, content ? crc32(content, crc32(newType)) : crcOfZeros(end - start, crc32(newType)));
       yield { start: at + 4, end: start, filler: newType };
       yield { start, end, ...(content && { filler: content }) };
       yield { start: end, end: end + 4, filler: crc };
     }
     at = Math.min(end + 4, file.size);
   }
+  if (type !== "IEND") await assertEnd(file);
   yield { start: at, end: file.size };
 }
 
-const neededInWebp: ReadonlySet<string> = new Set(["VP8 ", "VP8L", "VP8X", "ALPH", "ANIM", "ANMF", "ICCP"]);
+/** Continues a CRC with zeros. Photoshop may write many megabytes of XMP. */
+function crcOfZeros(length: number, crc: number): number {
+  const zeros = new Uint8Array(Math.min(length, windowBytes));
+  for (let left = length; left > 0; left -= zeros.length) crc = crc32(zeros.subarray(0, left), crc);
+  return crc;
+}
+
+/** The extensions of a GIF file that have its timing, its loop and its colours. */
+const neededInGif = /^!(?:\xf9|\xff\v(?:NETSCAPE2\.0|ANIMEXTS1\.0|ICCRGBG1012))/;
+
+/** The most bytes in the other extensions of a GIF file. */
+const commentBytesMax = 4 * 1024 * 1024;
+
+/**
+ * The metadata of a GIF file. That is a row of pictures and extensions. The content of each is a row of blocks that
+ * begin with their length, and the last block is empty.
+ *
+ * @throws {UnknownLayout}
+ */
+export async function* partsOfGif(file: Window): AsyncGenerator<Part> {
+  const byteAt = async (at: number) => {
+    if (at >= file.size) throw new UnknownLayout();
+    return (await file.read(at, 1))[0] ?? 0;
+  };
+  const paletteBytes = (flags: number) => flags & 0x80 ? 3 << (flags & 7) + 1 : 0;
+  let [at, step, commentBytes] = [13 + paletteBytes(await byteAt(10)), 0, 0];
+  for (; at < file.size; at++) {
+    const [start, head] = [at, lettersOf(await file.read(at, 14))];
+    if (head.startsWith(";")) return yield { start: at + 1, end: file.size };
+    if (head.startsWith(",")) at += 11 + paletteBytes(await byteAt(at + 9));
+    else if (head.startsWith("!")) at += 2;
+    // Some encoders write a second empty block, which decoders skip.
+    else if (head.startsWith("\0")) continue;
+    else throw new UnknownLayout();
+    for (let length; (length = await byteAt(at)) > 0;) at += 1 + length;
+    if (head.startsWith(",") || neededInGif.test(head)) continue;
+    if (++step > stepsMax || (commentBytes += at + 1 - start) > commentBytesMax) throw new UnknownLayout();
+    yield { start, end: at + 1, filler: emptyComment(at + 1 - start) };
+  }
+}
+
+/** A comment of zeros for a GIF file. The old blocks cannot stay: in XMP, letters of the text serve as their lengths. */
+function emptyComment(length: number): Uint8Array {
+  const comment = new Uint8Array(length);
+  comment.set([0x21, 0xfe]);
+  for (let at = 2, left; (left = length - 1 - at) > 0; at += 1 + (comment[at] ?? 0)) {
+    // A block has at least two bytes, so a single one must not be left over.
+    comment[at] = left === 257 ? 254 : Math.min(255, left - 1);
+  }
+  return comment;
+}
+
+const picturesInWebp = ["VP8 ", "VP8L", "ANMF"];
+const neededInWebp: ReadonlySet<string> = new Set([...picturesInWebp, "VP8X", "ALPH", "ANIM", "ICCP"]);
 
 /**
  * The metadata of a WebP file. That is a row of chunks: a type, the length, and the content, filled up to an even
  * length.
+ *
+ * @throws {UnknownLayout}
  */
 export async function* partsOfWebp(file: Window): AsyncGenerator<Part> {
-  let at = 12;
+  let [at, hasPicture] = [12, false];
   const last = Math.min(file.size, 8 + viewOf(await file.read(4, 4)).getUint32(0, true));
-  for (let step = 0; step < stepsMax && at + 8 <= last; step++) {
+  for (let step = 0; at + 8 <= last; step++) {
     const head = await file.read(at, 8 + exifName.length);
     const [type, length] = [lettersOf(head.subarray(0, 4)), viewOf(head).getUint32(4, true)];
-    const [start, end] = [at + 8, Math.min(at + 8 + length, file.size)];
+    const [start, end] = [at + 8, at + 8 + length];
+    if (step === stepsMax || end > file.size) throw new UnknownLayout();
+    hasPicture ||= picturesInWebp.includes(type);
     const nameBytes = lettersOf(head.subarray(8)) === exifName ? exifName.length : 0;
     if (type === "EXIF") yield exifPart({ start: start + nameBytes, end });
     else if (!neededInWebp.has(type)) yield { start, end };
     at = Math.min(end + length % 2, file.size);
   }
+  if (!hasPicture) throw new UnknownLayout();
   yield { start: at, end: file.size };
 }
 

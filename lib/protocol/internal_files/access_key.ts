@@ -7,6 +7,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { isStamp, type Stamp } from "../../ring/stamp.ts";
+import type { GpsRemoval } from "../photo_facts.ts";
 import { factOf } from "../records/facts.ts";
 import { nameError } from "../records/name.ts";
 import { parseFields } from "../wire/frame.ts";
@@ -49,7 +50,7 @@ export interface AccessKey {
   readonly from?: string;
   /** Whether photos and videos are sent without the GPS position where they were taken (`lib/files/photos/gps.ts`). */
   readonly hidesPlaces?: true;
-  /** With `hidesPlaces`: whether files are sent, too, whose position cannot be removed. Otherwise they are refused. */
+  /** With `hidesPlaces`: whether documents are sent. Otherwise only files without a position for certain are sent. */
   readonly sendsOthers?: true;
   /** For a link: whether messengers get a photo for their preview (`lib/web/auth/link_page.ts`). */
   readonly cover?: true;
@@ -68,6 +69,13 @@ export function placesOfLink(
   if (choice === "hide") return { hidesPlaces: true };
   const onlyLooks = write.length === 0 && read.length + files.length > 0;
   return onlyLooks && choice !== "keep" ? { hidesPlaces: true, sendsOthers: true } : {};
+}
+
+/** How a link removes GPS positions; `undefined` if it sends the originals. */
+export function gpsRemovalOf(
+  { hidesPlaces, sendsOthers }: Pick<AccessKey, "hidesPlaces" | "sendsOthers">,
+): GpsRemoval | undefined {
+  return hidesPlaces && (sendsOthers ? "sendsDocuments" : "holdsDocuments");
 }
 
 /** The longest time for which a link is made or extended, in days. */

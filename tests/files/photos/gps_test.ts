@@ -9,7 +9,25 @@ import { withoutGps } from "../../../lib/protocol/exif.ts";
 import { BytesReader, readRange } from "../../../lib/storage/body.ts";
 import { segment } from "../../page/exif.ts";
 import fc from "../../support/property.ts";
-import { box, film, filmWithSubtitle, filmWithTrack, heic, join, jpeg, png, taken, track, webp } from "./samples.ts";
+import {
+  box,
+  film,
+  filmWithFrame,
+  filmWithSubtitle,
+  filmWithTrack,
+  heic,
+  join,
+  jpeg,
+  png,
+  taken,
+  track,
+  webp,
+} from "./samples.ts";
+
+/** The codec `mp4v`, with the number that says what it is. */
+function mpeg(kind: number): Buffer {
+  return box("mp4v", "\0".repeat(78), box("esds", "\0\0\0\0\x03\x80\x80\x80\x20\0\x01\0\x04\x12", [kind]));
+}
 
 const samples = {
   "JPEG": jpeg(),
@@ -17,7 +35,9 @@ const samples = {
   "a large JPEG": jpeg({ pixels: 262_100 }),
   "WebP": webp,
   "HEIC": heic(),
+  "Sony's HEIC": heic(["jpeg", jpeg()]),
   "a film": film(),
+  "a film in MPEG-4": film(track("vide", mpeg(0x20))),
   "a film of an iPhone": film(track("meta", box("mebx", "video-orientation"))),
   "a film of an Android phone": filmWithTrack(box("mett", "application/meta SECRET")),
   "a film of an action camera": filmWithTrack(box("gpmd")),
@@ -31,8 +51,9 @@ async function readDate(body: BytesReader): Promise<string | undefined> {
 const gifStart = "GIF89a\x01\0\x01\0\x80\0\0rgbRGB!\xf9\x04\0\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0";
 
 /** The file as a guest gets it; `undefined` if it is refused. */
-async function send(bytes: Uint8Array, { start = 0 } = {}) {
-  const reader = await removeGps(new BytesReader(new Uint8Array(bytes)), "orRefuse");
+async function send(bytes: Uint8Array, { start = 0, sendsDocuments = false } = {}) {
+  const removal = sendsDocuments ? "sendsDocuments" : "holdsDocuments";
+  const reader = await removeGps(new BytesReader(new Uint8Array(bytes)), removal);
   return reader && Buffer.from(await readRange(reader, { start, end: bytes.length }));
 }
 
@@ -87,23 +108,74 @@ Deno.test("Exif keeps the orientation, and loses the list with the place", () =>
   assertEquals([...withoutGps(tiff)], [...kept]);
 });
 
-Deno.test("a file whose place cannot be found for certain is refused", async () => {
-  const refused = [
-    film(track("meta", box("gpmd"))),
-    film(track("meta", box("mebx", "com.apple.quicktime.location.ISO6709"))),
-    film(box("gps ")),
-    ...["jpeg", "mp4v"].map((codec) => film(track("vide", box(codec)))),
-    ...["!\xfe\x06SECRET\0;", ";SECRET"].map((end) => join(gifStart, end)),
-    join(box("ftyp", "isom"), box("moof"), filmWithTrack(box("gpmd"))),
-    ...['{"latitude":48.1}', "1\n00:00:00,000 --> 00:00:00,033\n[latitude: 48.1]", "<svg/>"].map((one) => join(one)),
-    ...["II*\0 a raw photo", "\x1aE\xdf\xa3 Matroska", `${gifStart}!\xff\vXMP DataXMP`].map((one) => join(one)),
-  ];
-  for (const file of refused) assertEquals(await send(file), undefined);
-  for (const text of ["", `${gifStart};`]) assertEquals((await send(join(text)))?.toString("latin1"), text);
+Deno.test("a file with an unknown layout is held back by every link, and is neither blanked nor sent unchanged", async () => {
+  const picture = png([2, 2], () => [0, 0, 0, 0]);
+  const unknown = {
+    "a track without tables": film(track("meta", box("gpmd"))),
+    "an iPhone's track of positions": film(track("meta", box("mebx", "com.apple.quicktime.location.ISO6709"))),
+    "a dashcam": film(box("gps ")),
+    "Motion JPEG": film(track("vide", box("jpeg"))),
+    "Motion JPEG as mp4v": film(track("vide", mpeg(0x6c))),
+    "fragments with positions": join(box("ftyp", "isom"), box("moof"), filmWithTrack(box("gpmd"))),
+    "a film without its header": join(box("ftyp", "isom"), box("mdat", "PIXELS SECRET")),
+    "frames outside of mdat": filmWithFrame("PIXELS", "new "),
+    "a camcorder's position in the frames": filmWithFrame("\x9afMDPM\x02\x18\0\0\x03\0\x07\xb2SECRET"),
+    "a small AVIF": join(box("ftyp", "mif3avif"), box("mini", "PIXELS SECRET")),
+    "a picture of another kind in HEIC": heic(["j2k1", join("PIXELS")]),
+    "a part of a JPEG in HEIC": heic(["jpeg", jpeg().subarray(2)]),
+    "a JPEG that was cut off": join("\xff\xd8", segment(0xda, join("\0")), "PIXELS SECRET"),
+    "a PNG that was cut off": join(picture.subarray(0, picture.indexOf("IDAT") + 4), "SECRET"),
+    "a WebP of another kind": join(webp.toString("latin1").replace("VP8 ", "VP9 ")),
+    "a GIF with another block": join(gifStart, "SECRET;"),
+  };
+  for (const [kind, file] of Object.entries(unknown)) {
+    for (const sendsDocuments of [false, true]) assertEquals(await send(file, { sendsDocuments }), undefined, kind);
+  }
+  for (const file of [filmWithFrame("PIXELS"), filmWithFrame("\x9afMDPM\x01\x18\xb2\xb2\xb2\xb2")]) {
+    assertEquals((await send(file))?.subarray(-6), file.subarray(-6));
+  }
+});
+
+Deno.test("a link that holds back documents sends only what it can strip, and empty files", async () => {
+  for (const text of ['{"latitude":48.1}', "a note", "<svg/>", "%PDF-1.4", "II*\0 a raw photo"]) {
+    assertEquals(await send(join(text)), undefined, text);
+  }
+  assertEquals(await send(join("")), join(""));
+});
+
+Deno.test("a GIF keeps its pictures and its loop, and its other extensions become empty comments", async () => {
+  const loop = "!\xff\vNETSCAPE2.0\x03\x01\0\0\0";
+  assertEquals(await send(join(gifStart, loop, ";SECRET")), join(gifStart, loop, ";\0\0\0\0\0\0"));
+  for (const length of [1, 242, 243, 244, 245, 255]) {
+    const file = join(gifStart, "!\xff\vXMP DataXMP", [length], "S".repeat(length), "\0", loop, ";");
+    const sent = await send(file) ?? join("");
+    let at = gifStart.length + 2;
+    while (sent[at]) at += 1 + (sent[at] ?? 0);
+    assertEquals([sent.subarray(at + 1), sent.includes("XMP"), sent.includes("SS")], [join(loop, ";"), false, false]);
+  }
+});
+
+Deno.test("the pixels stay in JPEG-LS, and in a PNG behind many megabytes of XMP", async () => {
+  const lossless = join("\xff\xd8", segment(0xf7, join("SIZE")), segment(0xda, join("\0")), "PIXELS\xff\xd9");
+  assertEquals(await send(lossless), lossless);
+  const [picture, text] = [png([2, 2], () => [0, 0, 0, 0]), Buffer.alloc(12 + 17_000_000, "S")];
+  text.writeUInt32BE(text.length - 12);
+  const sent = await send(Buffer.concat([picture.subarray(0, 33), text, picture.subarray(33)])) ?? join("");
+  const end = 33 + text.length - 4;
+  assertEquals(sent.readUInt32BE(end), crc32(sent.subarray(37, end)));
+  assertEquals(sent.subarray(end + 4), (await send(picture))?.subarray(33));
 });
 
 Deno.test("a damaged file is sent with its size, or is refused", async () => {
-  const all = [jpeg(), webp, heic(), film(), png([2, 2], () => [0, 0, 0, 0])];
+  const all = [
+    jpeg(),
+    webp,
+    heic(["jpeg", jpeg()]),
+    film(),
+    filmWithFrame("PIXELS"),
+    join(gifStart, ";"),
+    png([2, 2], () => [0, 0, 0, 0]),
+  ];
   await fc.assert(
     fc.asyncProperty(
       fc.constantFrom(...all),
@@ -114,7 +186,7 @@ Deno.test("a damaged file is sent with its size, or is refused", async () => {
         for (const [at, byte] of changes) {
           damaged[at % sample.length] = byte;
         }
-        assertEquals((await send(damaged) ?? damaged).length, damaged.length);
+        assertEquals((await send(damaged, { sendsDocuments: length % 2 === 0 }) ?? damaged).length, damaged.length);
         assert(!Number.isNaN(Date.parse(await readDate(new BytesReader(damaged)) ?? taken)));
       },
     ),

@@ -7,7 +7,7 @@ import { RingClient } from "../../../lib/client/client.ts";
 import { Archives, selectionBytesMax } from "../../../lib/files/photos/archives.ts";
 import { formatOf } from "../../../lib/files/photos/format.ts";
 import { ThumbnailMaker, waitingMax } from "../../../lib/files/photos/thumbnail_maker.ts";
-import { decodeKey, encodeKey, placesOfLink } from "../../../lib/protocol/internal_files/access_key.ts";
+import { decodeKey, encodeKey, keyFileOf, placesOfLink } from "../../../lib/protocol/internal_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { ip, Ring } from "../../server/ring.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -15,7 +15,7 @@ import { needs, testWithNet } from "../../support/permission.ts";
 import { ask, type HttpRequest } from "../../web/exchange.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
 import { openSite } from "../../web/open_site.ts";
-import { box, film, join, jpeg, png, pngWith, taken, track } from "./samples.ts";
+import { box, film, heic, join, jpeg, png, pngWith, taken, takeout, track, xmp } from "./samples.ts";
 
 const secretText = Secret.generate();
 const secret = new Secret(secretText);
@@ -138,16 +138,18 @@ testWithNet("a guest gets the dates of the photos in a folder of the link", asyn
   assertEquals([await datesIn("trip/"), await datesIn("other/")], [dates, {}]);
 });
 
+/** The ways in which a guest can ask for a file. */
+const requests: readonly Partial<HttpRequest>[] = [
+  {},
+  { headers: { "Range": "bytes=100-" } },
+  { headers: { "Range": "bytes=0-50,100-300" } },
+  { headers: { "User-Agent": "rclone/v1.65", "Accept-Encoding": "gzip" } },
+  { headers: { "X-Amz-Date": "20240714T133000Z" } },
+];
+
 /** Checks that the guest of an album gets no places in the files that can be stripped. */
 async function assertNoPlaces(album: Awaited<ReturnType<typeof openAlbum>>, archive: string): Promise<void> {
   const { guest } = album;
-  const requests: readonly Partial<HttpRequest>[] = [
-    {},
-    { headers: { "Range": "bytes=100-" } },
-    { headers: { "Range": "bytes=0-50,100-300" } },
-    { headers: { "User-Agent": "rclone/v1.65", "Accept-Encoding": "gzip" } },
-    { headers: { "X-Amz-Date": "20240714T133000Z" } },
-  ];
   // The owner's requests fill the caches first.
   for (const target of ["/trip/a.jpg", "/trip/b.jpg", "/trip/day/film.mp4", archive]) {
     for (const request of requests) {
@@ -162,32 +164,87 @@ async function assertNoPlaces(album: Awaited<ReturnType<typeof openAlbum>>, arch
   assertEquals((await guest("/trip/a.jpg", { headers })).status, 304);
 }
 
-testWithNet("a new link leaves out places at every door, and sends all other files unchanged", async () => {
-  await using album = await openAlbum();
-  const { guest, act, backend } = album;
-  const put = (target: string, body: Uint8Array) => album.ask({ method: "PUT", target, body, headers: owner });
-  await put("/trip/a.jpg.gz", gzipSync(files["trip/a.jpg"], { level: 0 }));
-  await put("/trip/day/old.mp4", film(track("vide", box("mp4v"))).subarray(0, -8));
-  await assertNoPlaces(album, "/_ring/zip?name=trip/a.jpg&name=trip/day/");
-  const old = await guest("/trip/day/old.mp4");
-  assertEquals(["PIXELS", "mp4v", "SECRET"].map((part) => old.bytes.includes(part)), [true, true, false]);
-  const others = {
-    "/trip/raw.dng": files["trip/raw.dng"],
-    "/trip/a.pdf": join("%PDF-1.4", randomBytes(200_000)),
-    "/trip/a.xmp": join("SECRET"),
-    "/trip/a.gif": join("GIF89a", "\0".repeat(7), "!\xfe\x01a\0;"),
-    "/trip/song.m4a": join(box("ftyp", "M4A "), box("moov", box("udta", "title"))),
-  };
-  for (const [target, body] of Object.entries(others)) {
-    await put(target, body);
-    assertEquals((await guest(target)).bytes, body, target);
-    assertEquals((await guest(target, { headers: { Range: "bytes=2-" } })).bytes, body.subarray(2), target);
-    assert((await guest(`/_ring/zip?name=${target.slice(1)}`)).bytes.includes(body), target);
+testWithNet(
+  "a new link leaves out places at every door, holds back what it cannot strip, and sends documents",
+  async () => {
+    await using album = await openAlbum();
+    const { guest, act, backend } = album;
+    const put = (target: string, body: Uint8Array) => album.ask({ method: "PUT", target, body, headers: owner });
+    await put("/trip/a.jpg.gz", gzipSync(files["trip/a.jpg"], { level: 0 }));
+    await put("/trip/day/sony.hif", heic(["jpeg", jpeg()]));
+    const held = {
+      "trip/a.json": join(takeout),
+      "trip/day/notes.txt": join(xmp),
+      "trip/day/old.mp4": film(track("vide", box("jpeg"))),
+      "trip/raw.dng": files["trip/raw.dng"],
+      "trip/raw.jpg": join("II*\0SECRET", randomBytes(200_000)),
+    };
+    for (const [name, body] of Object.entries(held)) await put(`/${name}`, body);
+    await assertNoPlaces(album, "/_ring/zip?name=trip/a.jpg&name=trip/day/");
+    for (const name of Object.keys(held)) {
+      for (const request of [...requests, { method: "HEAD" }]) {
+        assertEquals(
+          (await guest(`/${name}`, request)).status,
+          403,
+          name,
+        );
+      }
+      assertEquals((await guest(`/_ring/picture?size=tile&name=${name}`)).status, 403, name);
+      assertEquals((await guest(`/_ring/zip?name=${name}&name=trip/b.jpg`)).bytes.includes("SECRET"), false, name);
+    }
+    assertEquals(JSON.parse((await guest("/_ring/held-back.json")).text).names.sort(), Object.keys(held));
+    const others = {
+      "/trip/a.pdf": join("%PDF-1.4", randomBytes(200_000)),
+      "/trip/a.xmp": join("a note"),
+      "/trip/song.m4a": join(box("ftyp", "M4A "), box("moov", box("udta", "title"))),
+    };
+    for (const [target, body] of Object.entries(others)) {
+      await put(target, body);
+      assertEquals((await guest(target)).bytes, body, target);
+      assertEquals((await guest(target, { headers: { Range: "bytes=2-" } })).bytes, body.subarray(2), target);
+      assert((await guest(`/_ring/zip?name=${target.slice(1)}`)).bytes.includes(body), target);
+    }
+    assertStringIncludes((await guest("/_ring/zip", { method: "POST", body: "trip/" })).text, '"refused":5');
+    assertEquals((await act("/_ring/share?folder=trip/&kind=read&hide-places&keep-places")).status, 400);
+    assertEquals(backend.openBodies, 0);
+  },
+);
+
+testWithNet("a default link that 2.0.0 has stored holds back the same files", async () => {
+  const stored = `{"version":5,"write":[],"read":["trip/"],"nonce":"${"0".repeat(64)}","isLink":true,` +
+    '"hidesPlaces":true,"sendsOthers":true}\n';
+  await using site = await openSite({ secret, isPrivate: true }, { ...files, [keyFileOf("Opa")]: stored });
+  const { link } = JSON.parse(
+    (await site.ask({ method: "POST", target: "/_ring/link?name=Opa", headers: owner })).text,
+  );
+  const [cookie = ""] = `${(await site.ask(`/${link}`)).header("set-cookie")}`.split(";");
+  for (const [name, status] of Object.entries({ "a.jpg": 200, "c.svgz": 200, "raw.dng": 403 })) {
+    assertEquals((await site.ask({ target: `/trip/${name}`, headers: { cookie } })).status, status, name);
   }
-  assertStringIncludes((await guest("/_ring/zip", { method: "POST", body: "trip/" })).text, '"refused":0');
-  assertEquals((await act("/_ring/share?folder=trip/&kind=read&hide-places&keep-places")).status, 400);
-  assertEquals(backend.openBodies, 0);
 });
+
+testWithNet(
+  "a client learns only of the held back files that it may see, and a guest by the rule of the link",
+  async () => {
+    const namesIn = ({ text }: { text: string }) => JSON.parse(text).names;
+    const links = { "": ["trip/raw.dng"], "&keep-places": [], "&hide-places": ["trip/c.svgz", "trip/raw.dng"] };
+    for (const [choice, names] of Object.entries(links)) {
+      await using album = await openAlbum(choice);
+      for (const target of ["/other/e.dng", "/trip/.trashed.dng", "/trip/raw.dng.xmp.tmp/.a"]) {
+        await album.ask({ method: "PUT", target, body: files["trip/raw.dng"], headers: owner });
+      }
+      assertEquals(namesIn(await album.guest("/_ring/held-back.json?place=&hide-places")).sort(), names);
+      assertEquals(namesIn(await album.guest("/_ring/held-back.json?place=other/")), []);
+      const ofOwner = (place: string) => album.ask({ target: `/_ring/held-back.json?place=${place}`, headers: owner });
+      assertEquals(namesIn(await ofOwner("trip/")), ["trip/raw.dng"]);
+      assertEquals([namesIn(await ofOwner("trip/raw.dng")), namesIn(await ofOwner("trip/raw"))], [
+        ["trip/raw.dng"],
+        [],
+      ]);
+      assertEquals((await album.ask("/_ring/held-back.json?place=trip/")).status, 401);
+    }
+  },
+);
 
 testWithNet("only links that read and cannot write leave out places, and the answer says so", async () => {
   await using album = await openAlbum();

@@ -118,12 +118,10 @@ export function filmWithTrack(description: Buffer): Buffer {
   return join(head, data, film(track("meta", description, ...tables)).subarray(head.length));
 }
 
-/** A HEIC file with a picture, Exif and XMP. */
-export function heic(): Buffer {
-  const items = [["hvc1", "PIXELS"], ["Exif", join(big(6), "Exif\0\0", tiff)], ["mime", "SECRET"]].map((
-    [type = "", content = ""],
-    index,
-  ) => ({ id: index + 1, type, bytes: join(content) }));
+/** A HEIC file with a picture, Exif and XMP, and with `more` items: the type and the content of each. */
+export function heic(...more: readonly (readonly [string, Uint8Array])[]): Buffer {
+  const usual = [["hvc1", "PIXELS"], ["Exif", join(big(6), "Exif\0\0", tiff)], ["mime", "SECRET"]] as const;
+  const items = [...usual, ...more].map(([type, content], index) => ({ id: index + 1, type, bytes: join(content) }));
   const head = (start: number) =>
     join(
       box("ftyp", "heic"),
@@ -157,3 +155,29 @@ export function filmWithSubtitle(text: string): Buffer {
   ];
   return join(head, box("mdat", sample), film(track("sbtl", box("tx3g"), ...tables)).subarray(head.length));
 }
+
+/** A video whose only frame comes after its header, in a box of this type. */
+export function filmWithFrame(frame: string, type = "mdat"): Buffer {
+  const head = (at: number) =>
+    join(box("ftyp", "isom"), box("moov", track("vide", box("avc1"), box("stco", big(0), big(1), big(at)))));
+  return join(head(head(0).length + 8), box(type, frame));
+}
+
+/** The sidecar of a photo editor. */
+export const xmp = `<?xpacket begin="" id="W5M0MpCehiHzreSzNTczkc9d"?>
+<x:xmpmeta xmlns:x="adobe:ns:meta/">
+ <rdf:RDF><rdf:Description exif:GPSLatitude="48,7.404N" photoshop:City="SECRET"/></rdf:RDF>
+</x:xmpmeta>
+`;
+
+/** The sidecar that Google Takeout stores beside a photo. */
+export const takeout = JSON.stringify(
+  {
+    title: "a.jpg",
+    description: "SECRET",
+    photoTakenTime: { timestamp: "1720963800" },
+    geoData: { latitude: 48.1234 },
+  },
+  undefined,
+  2,
+);

@@ -50,7 +50,7 @@ export const parsers: Readonly<Record<string, Parser>> = {
     const bytes = mutateBytes(random.pick(Object.values(validMedia)) ?? new Uint8Array(), random);
     await readFacts(new BytesReader(bytes));
     withPreviewAsPhoto(bytes);
-    const body = await removeGps(new BytesReader(bytes), bytes.length % 2 === 0 ? "orRefuse" : "wherePossible");
+    const body = await removeGps(new BytesReader(bytes), bytes.length % 2 === 0 ? "holdsDocuments" : "sendsDocuments");
     if (body !== undefined) assertEquals((await readRange(body, { start: 0, end: Infinity })).length, bytes.length);
   },
 };
