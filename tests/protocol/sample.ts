@@ -82,6 +82,7 @@ export const requests: readonly (ClientRequest | BodyMessage | FetchMessage)[] =
   { type: "ENDED", after: "784111777000" },
   { type: "LIST", prefix: "css/", after: "css/a" },
   { type: "LIST", prefix: "", after: "", own: true },
+  { type: "LIST", prefix: "trip/", after: "", withHeldBack: { removal: "sendsDocuments", after: "0 trip/a" } },
   { type: "STATUS" },
   { type: "LEAVE" },
   { type: "LEAVE", safely: true },

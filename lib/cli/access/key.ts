@@ -62,7 +62,7 @@ const folderFlags: readonly Flag[] = [
   { name: "keep-places", help: "with --link: send the originals, with their GPS locations" },
   {
     name: "hide-places",
-    help: "with --link: refuse files whose GPS location cannot be stripped",
+    help: "with --link: also hold back documents, which may name a location",
     excludes: ["keep-places"],
   },
 ];

@@ -1,6 +1,6 @@
 /** The links of `ring key`: `ring key add --link` makes one, as Share does on the page (`lib/web/api/shares.ts`). */
 import type { RingClient } from "../../client/client.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { RingError, unlessFailed } from "../../client/ring_error.ts";
 import {
   type AccessKey,
   atPlace,
@@ -8,6 +8,7 @@ import {
   decodeKey,
   decodeLinkTime,
   encodeKey,
+  gpsRemovalOf,
   keyFileOf,
   linkDaysMax,
   linkTimeOf,
@@ -26,14 +27,18 @@ import {
 import { markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { isTopFolder } from "../../protocol/internal_files/privacy.ts";
-import { isInternalFile } from "../../protocol/records/name.ts";
-import type { Privacy } from "../../protocol/requests.ts";
+import { collectHeldBack, describeHeldBack } from "../../protocol/photo_facts.ts";
+import { isInternalFile, quotePath } from "../../protocol/records/name.ts";
+import type { Privacy, StatusAnswer } from "../../protocol/requests.ts";
 import { pageAddress } from "../../protocol/wire/entrances.ts";
+import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
 import { linkReferenceOf } from "../../protocol/wire/link_ticket.ts";
 import { Secret } from "../../protocol/wire/secret.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampLast } from "../../ring/stamp.ts";
+import { numberText } from "../../runtime/counts.ts";
+import { groupBy } from "../../runtime/group_by.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { areInBucket } from "../../sync/places.ts";
 import { findPublic } from "../../sync/public_places.ts";
@@ -47,8 +52,13 @@ import { warnIfPlain } from "./plain_http.ts";
 
 type NewKey = Omit<AccessKey, "nonce">;
 
-const placesText = "This link removes GPS locations from photos and videos in common formats, and sends all other " +
-  "files unchanged, such as raw photos. To send the originals, make a link with --keep-places";
+const originalsText = "To send the originals, make a link with --keep-places";
+
+/** How long the server may look for the files that a new link holds back, in milliseconds. */
+const searchMs = 2000;
+
+/** How many of them are printed. */
+const printedMax = 20;
 
 /** Reads the rights of a new link from the flags. `key` has its name, and the folders of `--read` and `--write`. */
 export function linkIn(given: GivenFlags, key: NewKey): NewKey {
@@ -137,12 +147,49 @@ export async function addLink(
   const url = `${new URL(linkReferenceOf({ name, secret: new Secret(password) }), web)}`;
   // Only the address, for scripts.
   context.printAnswer(url);
-  if (link.sendsOthers) context.remark(placesText);
+  const held = await reportHeldBack(client, context, { link, status });
   if ((await findPublic(client, [folder])).length > 0) {
     context.warn(describePublic(folder, { ...status, kind: "link" }));
   }
   warnIfPlain(context, { what: "This link", urls: [web] });
-  return { name, url };
+  return { name, url, ...held };
+}
+
+/** Says which files a new link holds back. The link exists already, so a search that fails is no error. */
+async function reportHeldBack(
+  client: RingClient,
+  context: CommandContext,
+  { link, status }: { readonly link: NewKey; readonly status: StatusAnswer },
+): Promise<JsonFields> {
+  const [folder, removal] = [link.read[0], gpsRemovalOf(link)];
+  if (folder === undefined || removal === undefined) return {};
+  const endsAt = performance.now() + searchMs;
+  const found = await collectHeldBack((after) => unlessFailed(client.findHeldBack(folder, { removal, after })), {
+    goesOn: () => performance.now() < endsAt,
+  }) ?? { names: [], isComplete: false };
+  if (found.names.length > 0) {
+    for (const line of [`${describeHeldBack(found)}:`, ...listNames(found.names), originalsText]) context.warn(line);
+  } else if (link.sendsOthers) {
+    context.remark(`This link removes GPS locations from photos and videos. ${originalsText}`);
+  }
+  const need = link.sendsOthers && findUpgradeNeed(status.members);
+  if (need !== undefined) context.warn(`An older server sends raw photos and sidecars with their locations: ${need}`);
+  else if (!found.isComplete) {
+    context.warn(
+      "Not all files were checked yet. To see all that this link holds back, click Share and Show in the web UI",
+    );
+  }
+  return { heldBack: found.names, checkedAll: found.isComplete };
+}
+
+/** A line for each of the first names, and one for the kinds of the others. */
+function listNames(names: readonly string[]): string[] {
+  const others = names.slice(printedMax);
+  const kinds = [...groupBy(others, (name) => /\.\w{1,5}$/.exec(name)?.[0].toLowerCase() ?? "without an ending")]
+    .sort(([, a], [, b]) => b.length - a.length).slice(0, printedMax)
+    .map(([ending, { length }]) => `${numberText(length)} ${ending}`);
+  const rest = others.length === 0 ? [] : [`and ${numberText(others.length)} more: ${kinds.join(", ")}`];
+  return [...names.slice(0, printedMax).map(quotePath), ...rest].map((line) => `  ${line}`);
 }
 
 /** The warning about a link or a key for a public folder. With a site folder, only other top folders can be closed. */

@@ -21,11 +21,15 @@ import {
   readMissingFolder,
 } from "../internal_files/mirror_list.ts";
 import { readHabits } from "../internal_files/store_habits.ts";
+import { gpsRemovals } from "../photo_facts.ts";
 
 /** How long the answer to a WATCH waits for a change, in milliseconds. */
 export const watchMsMax = 10_000;
 
 const readHashes = listOf(readDigest, packedFilesMax);
+
+/** A place in the search for the files that a link holds back: a number and a name. */
+const readSearchCursor = textUpTo(nameBytesMax + 16);
 
 const readListOptions = objectOf({}, {
   /** Lists only names that start with this; empty for all. */
@@ -48,6 +52,8 @@ const readListOptions = objectOf({}, {
   withExposed: readTrue,
   /** Asks for the audiences of the names at `prefix`. */
   withAudiences: readTrue,
+  /** Asks for a page of the files at `prefix` that such a link holds back, in place of the files. */
+  withHeldBack: objectOf({ removal: oneOf(gpsRemovals), after: readSearchCursor }),
   /** Needs only the files with a permission of their own, and those of a deploy of the whole ring. It may get more. */
   marked: readTrue,
   /** Needs only this many files. It may get more. */
@@ -124,6 +130,8 @@ export const listAnswers = {
     exposed: readPlaces,
     /** With `withAudiences`, if the server can find them now. */
     audiences: listOf(objectOf({ place: textUpTo(nameBytesMax + 1), audience: oneOf(audienceKinds) }), pageRecordsMax),
+    /** With `withHeldBack`, if the server can list the files now. */
+    heldBack: objectOf({ names: readPlaces, unread: readCount }, { next: readSearchCursor }),
   }),
   /** The contents follow in the order of the request, without the `missing` ones. They have `size` bytes in all. */
   BODIES: objectOf({ status, size: readBodySize, missing: readHashes }),
