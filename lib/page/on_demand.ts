@@ -10,6 +10,7 @@ export { confirmLostPasswords, prepareUpload } from "./files/destination.ts";
 export { FilePanel } from "./files/file_panel.ts";
 export { showFolderPicker } from "./files/folder_picker.ts";
 export { Gallery } from "./photos/gallery.ts";
+export { HeldBackNotice } from "./files/held_back.ts";
 export { takeInbox } from "./uploads/inbox_dialog.ts";
 export { isSiteRoot, placeFiles } from "./uploads/dropped.ts";
 export { chooseFilesIn } from "./uploads/uploads.ts";

@@ -33,7 +33,7 @@ export async function startDownload(names: readonly string[]): Promise<string | 
   query.set("zone", Intl.DateTimeFormat().resolvedOptions().timeZone);
   if (files + folders > 0) element("a", { href: ringUrl(home, `zip?${query}`), download: "" }).click();
   const begun = `Downloading ${countText(files, "file")}, ${sizeText(bytes)}.`;
-  const left = `Left out: ${countText(refused, "file")} that may say where they were taken.`;
+  const left = `Left out: ${countText(refused, "file")} that this link holds back.`;
   const unknown = "More files may be missing: only a server that is off knows their names.";
   const sentences = [
     files > 0 && begun,

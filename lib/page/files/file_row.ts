@@ -30,6 +30,8 @@ interface RowOptions extends RowActions {
   /** Of a tile: the word in its corner, and the heading above it. Each may be empty. */
   badge: string;
   heading: string;
+  /** Whether the guest's link does not send it. */
+  isHeldBack: boolean | undefined;
   /** Whether only its name and its thumbnail are shown. */
   isTile: boolean;
   /** Of the file, or of its older version. */
@@ -50,7 +52,7 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
   const age = isTile ? "" : formatAge(modified);
   const count = entry.since === undefined ? countOf(entry) : `${entry.since} since`;
   const what = !isSearch || inFolder === "" ? count : `in ${inFolder}`;
-  const state = entry.isUnavailable && "missing";
+  const state = options.isHeldBack ? "held back" : entry.isUnavailable && "missing";
   // A long line loses its end, and the folder of a result can be long.
   const lineOf = (...facts: (string | false)[]) =>
     (isSearch ? [state, access, ...facts] : [...facts, access, state]).filter(Boolean).join(" · ");
@@ -71,7 +73,7 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
     place !== "" && element("span", { class: "path" }, place),
     links !== "" && element("span", { class: "shared" }, icon("share"), links),
     isTile && (badge !== "" || isVideo(entry)) &&
-      element("span", { class: isVideo(entry) ? "badge film" : "badge" }, badge),
+      element("span", { class: isVideo(entry) && !options.isHeldBack ? "badge film" : "badge" }, badge),
   );
   const cells = [
     element("td", { class: "pick" }, ...pick),
@@ -90,11 +92,11 @@ export function fileRow(entry: Entry, options: RowOptions): HTMLTableRowElement 
 }
 
 /** @param text its name without its folder */
-function presentActions(entry: Entry, text: string, { onDelete }: RowOptions): HTMLElement[] {
+function presentActions(entry: Entry, text: string, { onDelete, isHeldBack }: RowOptions): HTMLElement[] {
   const { name } = entry;
   const labelled = (title: string) => ({ "aria-label": `${title} ${text}`, title });
   const remove = button({ class: "quiet icon", ...labelled("Delete") }, () => onDelete([name]), icon("bin"));
-  if (isFolder(entry)) return [remove];
+  if (isFolder(entry) || isHeldBack) return [remove];
   const download = { ...downloadAttributes(name), class: "button quiet icon", ...labelled("Download") };
   return [element("a", download, icon("down")), remove];
 }

@@ -14,6 +14,7 @@ import { find, setAttributes } from "../shared/element.ts";
 import { readStored, store } from "../shared/stored.ts";
 import type { Entry, Folder } from "./folder.ts";
 import { hasOpeningTiles } from "./guest_head.ts";
+import type { HeldBackNotice } from "./held_back.ts";
 
 /**
  * How long the first entries of a folder wait for their look and order, so that none moves under a finger; in
@@ -43,6 +44,8 @@ export class ListGallery {
   readonly #button = find("files-tiles", HTMLButtonElement);
   /** Absent until it is loaded for the first tiles. */
   loaded: Gallery | undefined;
+  /** Only for a guest, and loaded with the gallery. */
+  heldBack: HeldBackNotice | undefined;
   #isLoading = false;
   /** The wait of a folder's first entries. */
   #wait: { readonly folder: string; isOver: boolean } | undefined;
@@ -75,7 +78,7 @@ export class ListGallery {
     const wantsViewer = this.wantedPhoto !== "";
     this.#button.hidden = possible === "rows";
     setAttributes(this.#button, { "aria-pressed": `${wanted !== "rows"}` });
-    if (wanted !== "rows" || wantsViewer) this.#load();
+    if (wanted !== "rows" || wantsViewer || isShared) this.#load();
     const look = this.loaded === undefined ? "rows" : wanted;
     const isAlbum = look !== "rows" && isShared;
     const listed = isAlbum ? entries.filter((entry) => !isSideFile(entry)) : entries;
@@ -85,6 +88,8 @@ export class ListGallery {
     const mayMove = wanted === "rows" ? mayGetCovers && !isLoaded : !isLoaded || !this.loaded?.hasDates;
     if (isBlank && mayMove && this.#waits()) return { ...plainView([]), listed };
     this.#wait = undefined;
+    // The server opens each file for this, so the list and its dates come first.
+    if (isShared && isLoaded && !mayMove) this.heldBack?.cover(folder, entries);
     return { ...plainView(listed), ...arranged, look };
   }
 
@@ -99,7 +104,9 @@ export class ListGallery {
   /** A file with its URL: that of its older version if the list shows the past. */
   photoOf(entry: Entry): Photo {
     const { at } = this.#folder;
-    if (at === undefined) return { ...entry, url: fileUrl(entry.name, contentQuery(entry)) };
+    if (at === undefined) {
+      return { ...entry, url: fileUrl(entry.name, contentQuery(entry)), isHeldBack: this.heldBack?.has(entry.name) };
+    }
     const written = new Date(at).toISOString();
     return { ...entry, url: versionUrl(entry.name, { written }), written };
   }
@@ -120,9 +127,10 @@ export class ListGallery {
     if (this.#isLoading) return;
     this.#isLoading = true;
     try {
-      const { Gallery } = await loadOnDemand();
+      const { Gallery, HeldBackNotice } = await loadOnDemand();
       const list = { folder: this.#folder, photoOf: (entry: Entry) => this.photoOf(entry), render: this.#render };
       this.loaded = new Gallery(list, this.#viewerActions);
+      if ("link" in document.body.dataset) this.heldBack = new HeldBackNotice(this.#render);
       this.#render();
     } catch (error) {
       // The server did not answer: the next rendering tries again.

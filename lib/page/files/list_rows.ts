@@ -96,6 +96,7 @@ export class ListRows {
       access: this.#accessOf(entry),
       links: at === undefined ? links.describe(name) : "",
       badge: isTile ? gallery.loaded?.badgeOf(entry) ?? "" : "",
+      isHeldBack: gallery.heldBack?.has(name),
       heading: this.view.headings.get(index) ?? "",
       lock: locks.of(name.replace(/\/$/, "")),
     };

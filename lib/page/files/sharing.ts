@@ -9,6 +9,7 @@ import { icon } from "../controls/icon.ts";
 import { pressButton, whileBusy } from "../controls/presses.ts";
 import { followChanges } from "../changes.ts";
 import { button, element, setText } from "../shared/element.ts";
+import { heldBackForOwner } from "./held_back.ts";
 import { placeOf } from "./link_counts.ts";
 import { lastPart } from "./names.ts";
 import { readStored, store } from "../shared/stored.ts";
@@ -110,10 +111,10 @@ export async function openSharing(
     }
     const answer = await call("share", query);
     if ("error" in answer) return result.replaceChildren(`No link was made: ${answer.error}`);
-    const { name, label = name, link, url = link, isPrivate } = answer.json;
+    const { name, label = name, link, url = link, isPrivate, hidesPlaces } = answer.json;
     if (isPrivate !== facts.isPrivate) onAccess();
     form.querySelector("input")?.setRangeText("", 0, nameLengthMax);
-    showLink(label, url);
+    showLink(label, { link: url, heldBack: hidesPlaces && heldBackForOwner({ place, isStrict: false }) });
     await (loading = load());
   });
   const dialog: HTMLDialogElement = element(
@@ -134,11 +135,11 @@ export async function openSharing(
     if (isShown) form.querySelector("input")?.focus();
   }
 
-  function showLink(label: string, link: string): void {
+  function showLink(label: string, { link, heldBack }: { link: string; heldBack: HTMLElement | undefined }): void {
     const url = new URL(link, home);
     const line = linkLine(url.href, title);
     const text = `Send this link to ${label}. It works for everybody who has it.`;
-    result.replaceChildren(element("p", {}, text), line, ...reachWarning(url), codeOf(url.href));
+    result.replaceChildren(element("p", {}, text), line, heldBack ?? "", ...reachWarning(url), codeOf(url.href));
     showForm(false);
     dialog.scrollTop = 0;
     line.querySelector("button")?.focus();
@@ -163,7 +164,10 @@ export async function openSharing(
     const answer = await call(action, { name, ...more[action] });
     if ("error" in answer) return result.replaceChildren(`Nothing was changed: ${answer.error}`);
     const done = answer.json;
-    if ("link" in done) return showLink(label, done.url ?? done.link);
+    if ("link" in done) {
+      const heldBack = share.hidesPlaces && heldBackForOwner({ place: placeOf(share), isStrict: !share.sendsOthers });
+      return showLink(label, { link: done.url ?? done.link, heldBack });
+    }
     result.replaceChildren(
       action === "extend"
         ? `The link for ${label} now works until ${
@@ -338,7 +342,7 @@ function shareForm(
 function describeGps({ isHidden, isOpen, canHide }: { isHidden: boolean; isOpen: boolean; canHide: boolean }) {
   if (isHidden && isOpen) return "The files stay public: without the link, they keep their GPS locations.";
   if (isHidden) {
-    return "Otherwise the link removes them from photos and videos, but not from raw photos and other files.";
+    return "Otherwise the link removes them from photos and videos, and holds back those where it cannot, such as raw photos.";
   }
   const fact = "Photos and videos from a phone show exactly where they were taken.";
   return canHide ? fact : `${fact} People who can change files always get it.`;

@@ -79,6 +79,7 @@ export class Gallery {
 
   /** The word in the corner of a tile: the length of a video, or the kind of its further file. */
   badgeOf(entry: Entry): string {
+    if (this.#list.photoOf(entry).isHeldBack) return "Held back";
     const seconds = this.#dates?.facts.get(entry.name)?.seconds;
     const [other] = this.#arranged.companions.get(entry.name) ?? [];
     if (other !== undefined) return isVideo(other) ? "Live" : "Raw";

@@ -14,6 +14,8 @@ export interface Source {
   /** A time at which it was current, if it is an older version. */
   written?: string;
   isUnavailable?: true | undefined;
+  /** Whether the guest's link does not send it. */
+  isHeldBack?: boolean | undefined;
 }
 
 /** Shown in place of a file that `isUnavailable`. */

@@ -342,7 +342,8 @@ function describePhoto(photo: ViewedPhoto): HTMLElement[] {
     const name = lastPart(file.name);
     const labels = { title: "Download", "aria-label": `Download ${name}` };
     const download = element("a", { ...downloadAttributes(file.name), class: "button icon", ...labels }, icon("down"));
-    return item(name, `${describeKind(file)}, ${sizeText(file.size ?? 0)}`, download);
+    const facts = `${describeKind(file)}, ${sizeText(file.size ?? 0)}`;
+    return file.isHeldBack ? item(name, `${facts}, held back`) : item(name, facts, download);
   });
   const when = taken === undefined
     ? item("No date", "The file does not say when it was taken")

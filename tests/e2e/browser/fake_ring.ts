@@ -35,6 +35,7 @@ const fixedAnswers: Readonly<Record<string, string>> = {
   "/_ring/locks.json": '{"locks":[]}',
   "/_ring/previews.json": '{"previews":[]}',
   "/_ring/deploys.json": '{"deploys":[]}',
+  "/_ring/held-back.json": '{"names":[],"unread":0}',
   "/_ring/taken.json": '{"taken":{},"seconds":{}}',
   "/_ring/versions.json": '{"versions":[]}',
   "/_ring/log.json": '{"commands":[],"keptFrom":"2026-01-01T00:00:00Z"}',
