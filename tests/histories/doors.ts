@@ -11,8 +11,8 @@ import { stampMillis } from "../../lib/ring/stamp.ts";
 import { cookiesIn, type HttpAnswer } from "./http_connection.ts";
 import type { Model, Preview, Version } from "./model.ts";
 import { type Content, contentsIn, encodePath, isWithin, mountedFolder, parentOf, site } from "./names.ts";
-import { getsNoPlaces, isWriterOf, type Person, visitors } from "./people.ts";
-import { pictureDoor } from "./photos.ts";
+import { getsNoPlaces, holdsBack, isWriterOf, type Person, visitors } from "./people.ts";
+import { heldBackDoor, pictureDoor } from "./photos.ts";
 import type { Setup } from "./script.ts";
 import { resticFields, type Server } from "./servers.ts";
 
@@ -142,6 +142,16 @@ const fileDoors: readonly Door<string, HttpAnswer | string>[] = [
     name: "S3 with the cookie of a link",
     ask: ({ server, person }, name) =>
       getsNoPlaces(person) && server.get(person, encodePath(name), { "x-amz-date": "0" }),
+  },
+  {
+    name: "a GET without places",
+    isExact: true,
+    ask: ({ server, person }, name) => getsNoPlaces(person) && server.get(person, encodePath(name)),
+  },
+  {
+    name: heldBackDoor,
+    ask: ({ server, person }, name) =>
+      getsNoPlaces(person) && server.get(person, `_ring/held-back.json?place=${encodePath(parentOf(name))}`),
   },
   {
     name: pictureDoor,
@@ -293,8 +303,7 @@ function askForFile(
     ([person, answer]: Answered<HttpAnswer | string>) =>
       answer.then((found): Sent => {
         const contents = contentsIn(typeof found === "string" ? found : found.text);
-        // A link that leaves out places sends only what it can clean.
-        const isRefused = person.grant?.hidesPlaces && door !== pictureDoor && !file?.content.startsWith("film");
+        const isRefused = holdsBack(person, file?.content ?? "");
         const sent = { person, door, name, contents, isExact: isExact === true && !isRefused, ...more };
         return typeof found === "string" ? sent : { ...sent, answer: found };
       });

@@ -78,6 +78,7 @@ export function encodePath(name: string): string {
  * | `text7`                | one line                                                            |
  * | `large7`               | has 70 kB, and travels in pieces. Most differ only in two lines     |
  * | `film7`                | an MP4 file with the label as its pixels, and with a place          |
+ * | `held7:raw`            | has a place that cannot be stripped; also `xmp`, `json` and `avif`  |
  * | `draft7`               | the line of `cut` and one more: cut off, it has that content        |
  * | `password7:ada:sub/`   | a `_headers` with which Ada's password opens `sub/` beside the file |
  * | `password7:ada:a/:b/`  | the same for `a/`, and it says `! Basic-Auth` for `b/`              |
@@ -158,6 +159,14 @@ function boxOf(type: string, content: string): string {
   return `\0\0\0${String.fromCharCode(8 + content.length)}${type}${content}`;
 }
 
+/** The files whose place cannot be stripped, each made from a text: a raw photo, sidecars, and an unknown layout. */
+export const heldKinds: Readonly<Record<string, (text: string) => string>> = {
+  raw: (text) => `II*\0${text}`,
+  xmp: (text) => `<x:xmpmeta>${text}</x:xmpmeta>`,
+  json: (text) => JSON.stringify({ title: text, photoTakenTime: {} }),
+  avif: (text) => boxOf("ftyp", "mif3") + boxOf("mini", text),
+};
+
 /** The text of a file. */
 export function textOf(content: Content): string {
   const label = `# [[${content}]]\n`;
@@ -169,6 +178,8 @@ export function textOf(content: Content): string {
     ? `${label}/via/* /:splat 200\n`
     : content.startsWith("film")
     ? boxOf("ftyp", "isom") + boxOf("mdat", label) + boxOf("moov", boxOf("udta", placeMark))
+    : content.startsWith("held")
+    ? heldKinds[content.split(":")[1] ?? ""]?.(label + placeMark) ?? label
     : content.startsWith("draft")
     ? textOf("cut") + label
     : label + (isLarge(content) ? numbersOf(content) : "");

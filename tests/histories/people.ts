@@ -82,6 +82,11 @@ export function getsNoPlaces({ grant, link }: Person): boolean {
   return link !== undefined && (grant?.kind === "read" || grant?.kind === "album") && !grant.keepsPlaces;
 }
 
+/** Whether the link of a person holds back a file with this content. With `hidesPlaces`, it sends only videos. */
+export function holdsBack(person: Person, content: Content): boolean {
+  return person.grant?.hidesPlaces ? !content.startsWith("film") : getsNoPlaces(person) && content.startsWith("held");
+}
+
 /** Whether the grant of a person allows to change a file, and to read its older versions. A link changes no rules. */
 export function isWriterOf(person: Person, name: string): boolean {
   if (person.link !== undefined && ruleLeaves.includes(leafOf(name))) return false;

@@ -80,4 +80,25 @@ export const photoBugs: readonly PlantedBug[] = [
     find: " && !this.#keys?.of(request)?.hidesGps",
     replace: "",
   },
+  {
+    name: "a default link sends the files that it cannot strip",
+    rule: "heldBack",
+    file: "lib/files/photos/gps.ts",
+    find: "if (findParts === undefined) return undefined;",
+    replace: 'if (findParts === undefined) return removal === "sendsDocuments" ? body : undefined;',
+  },
+  {
+    name: "a link sends a picture with an unknown layout unchanged",
+    rule: "heldBack",
+    file: "lib/files/photos/gps.ts",
+    find: "if (error instanceof UnknownLayout) return undefined;",
+    replace: "if (error instanceof UnknownLayout) return body;",
+  },
+  {
+    name: "a file stays on the list of held back files when it gets another content",
+    rule: "heldBack",
+    file: "lib/files/photos/held_back.ts",
+    find: "`${removal} ${contentKeyOf(file)}`",
+    replace: "`${removal} ${file.name}`",
+  },
 ];

@@ -16,7 +16,7 @@ import type { MirrorFindings } from "./mirrors/machines.ts";
 import type { Intent, Model, Version, Write } from "./model.ts";
 import { asset, type Content, isWithin, leafOf, mountedFolder, parentOf } from "./names.ts";
 import { isBeforeGrant, isReaderOf, isWriterOf, type Person } from "./people.ts";
-import { wrongPlaces, wrongThumbnails } from "./photos.ts";
+import { wrongHeldBack, wrongPlaces, wrongThumbnails } from "./photos.ts";
 import { wrongSentences } from "./printed_readers.ts";
 import { wrongDryRuns } from "./dry_runs.ts";
 import type { Finding, Setup } from "./script.ts";
@@ -226,6 +226,9 @@ export const rules = {
 
   /** A link that leaves out places does so at every door. */
   places: wrongPlaces,
+
+  /** Such a link holds back exactly the files whose place it cannot strip, at every door, and names them to its guests. */
+  heldBack: wrongHeldBack,
 
   /**
    * A login counts at the page of every server until it ends, and never at a site with a separate page. No link

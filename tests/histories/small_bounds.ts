@@ -92,6 +92,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "web/api/folder.ts": { countedAtOnce: 2 },
   "files/photos/archives.ts": { crcsMax: 2 },
   "files/photos/dates.ts": { rememberedMax: 2 },
+  "files/photos/held_back.ts": { rememberedMax: 2, listedFiles: 3, checkedFiles: 2 },
 
   // The commands
   "cli/history/restore_backup.ts": { ownAtOnce: 2 },

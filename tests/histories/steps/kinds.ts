@@ -26,7 +26,7 @@ import { fullServers } from "./full_servers.ts";
 import { onlyCopies } from "./only_copies.ts";
 import { slowTransfers } from "./slow_transfers.ts";
 import { backup, gc, purge, rebuild, recover, restore, revert, uncover, undo } from "./past.ts";
-import { lookAt, placelessLink, putFilm } from "./photos.ts";
+import { lookAt, placelessLink, putFilm, putHeld } from "./photos.ts";
 import { getLarge, guess, putLarge } from "./pieces.ts";
 import { program } from "./programs.ts";
 import { protectedPhotos } from "./protected_photos.ts";
@@ -83,6 +83,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     listAccess,
     lookAt,
     putFilm,
+    putHeld,
     placelessLink,
     putLarge,
     getLarge,

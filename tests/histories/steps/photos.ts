@@ -1,5 +1,5 @@
 /** Steps of people who look at photos. Any file can stand for a photo. */
-import { encodePath, isLarge, parentOf, textOf } from "../names.ts";
+import { encodePath, heldKinds, isLarge, parentOf, textOf } from "../names.ts";
 import { link } from "./access.ts";
 import { put } from "./files.ts";
 import type { ByGuest, StepKind } from "./step.ts";
@@ -20,6 +20,7 @@ export const lookAt: StepKind<{ readonly name: string } & ByGuest> = {
       await actor.http({ method: "PUT", path, body: textOf("forged") });
       await actor.http({ method: "GET", path: `_ring/taken.json?folder=${folder}` });
       await actor.http({ method: "GET", path: `_ring/taken.json?cover&folder=${folder}` });
+      await actor.http({ method: "GET", path: `_ring/held-back.json?place=${folder}` });
       await actor.http({ method: "GET", path: `_ring/zip?name=${folder}` });
       return await actor.http({ method: "GET", path });
     },
@@ -33,11 +34,22 @@ export const putFilm: typeof put = {
   plan: put.plan,
 };
 
-/** Makes a link for the folder of a video. Most such links leave out places. */
+/** Uploads a raw photo, a sidecar or a picture with an unknown layout, under the name of a text. */
+export const putHeld: typeof put = {
+  weight: 3,
+  choose: (dice) => ({
+    name: dice.folder() + dice.pick(["x.txt", "y.txt"]),
+    content: `held${dice.id}:${dice.pick(Object.keys(heldKinds))}`,
+    via: "http",
+  }),
+  plan: put.plan,
+};
+
+/** Makes a link for the folder of a file with a place. Most such links leave out places. */
 export const placelessLink: typeof link = {
   weight: 12,
   choose(dice) {
-    const films = [...dice.model.files.values()].filter(({ content }) => content.startsWith("film"));
+    const films = [...dice.model.files.values()].filter(({ content }) => /^(?:film|held)/.test(content));
     const place = dice.pick(films.map(({ name }) => parentOf(name) || name));
     const places = dice.pick([{}, {}, { hidesPlaces: true }, { hidesPlaces: true }, { keepsPlaces: true }] as const);
     return { place, kind: "read", closes: true, ...places };
