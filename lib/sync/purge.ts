@@ -135,7 +135,6 @@ export async function* purgeFolder(
     for await (const purged of remote.each(part, { act })) yield* purged;
   }
   await remote.ask(async (client) => {
-    const { mounts } = await client.status();
-    await deleteMarked(client, await listMarked(client, { folder, mounts }));
+    await deleteMarked(client, await listMarked(client, { ...await client.status(), folder }));
   });
 }

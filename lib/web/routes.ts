@@ -102,7 +102,10 @@ export const routes: readonly Route[] = [
     ...forReaders,
     whileCatchingUp: "secret",
     handle: (routes, call) =>
-      routes.controlFor(call).status(call.request, routes.parts.authorization.loginOf(call.request)),
+      routes.controlFor(call).status(call.request, {
+        ...routes.parts.authorization.loginOf(call.request),
+        rules: routes.parts.rules,
+      }),
   },
   {
     path: "_ring/health.json",

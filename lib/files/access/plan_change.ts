@@ -10,8 +10,8 @@
  */
 import { isMade } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
-import { isPublished } from "../../protocol/internal_files/privacy.ts";
-import { type PasswordRule, withFacts } from "../../protocol/records/facts.ts";
+import { isCarried, isPublished, isUnshown } from "../../protocol/internal_files/privacy.ts";
+import { factOf, type PasswordRule, withFacts } from "../../protocol/records/facts.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 import { Turns } from "../../runtime/turn.ts";
@@ -106,8 +106,17 @@ async function storedLine(
     return withPermission(isClaimed ? { ...line, more: withFacts(line.more, { claimed: true }) } : line, permission);
   }
   // A deleted asset is still sent for a day, and keeps its password.
-  const mayBeRead = privacy.site === undefined || isPublished(privacy, line.name);
+  const mayBeRead = privacy.site === undefined ||
+    [backend.privacy.now, privacy].some((at) => isPublished(at, line.name));
   const was = mayBeRead ? await finder.findEndAfterReading(here) : undefined;
   const { readers: _, ...stored } = withPermission(withPutBy(backend, write), { ...permission, was });
-  return stored;
+  const shown = isShown(write, privacy) || undefined;
+  return shown === factOf(stored, "shown") ? stored : { ...stored, more: withFacts(stored.more, { shown }) };
+}
+
+/** Whether a file gets the fact `shown`. Like a mark, its absence ends only with a request to publish. */
+function isShown(write: Write, privacy: Privacy): boolean {
+  if (write.line.sha256 === undefined || !isCarried(privacy, write.line.name)) return false;
+  const { here, intent } = write;
+  return here === undefined || !isUnshown(privacy, here) || (intent.type === "setAccess" && intent.acl !== "private");
 }

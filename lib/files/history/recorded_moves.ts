@@ -64,7 +64,7 @@ function depthOfTarget(tombstone: FileRecord | undefined): number {
 }
 
 /** The name at the end of the moves that lead away from this one. */
-function lastNameOf(name: string, look: Look): string {
+export function lastNameOf(name: string, look: Look): string {
   for (let count = 0; count < followedMovesMax; count++) {
     const next = movedTo(look(name));
     if (next === undefined) break;

@@ -17,7 +17,7 @@
  */
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import { stampLast } from "../../ring/stamp.ts";
-import type { Acl } from "../records/facts.ts";
+import { type Acl, factOf, withFacts } from "../records/facts.ts";
 import { isWithin, quoteText } from "../records/name.ts";
 import type { ListedFile, Privacy } from "../requests.ts";
 import { internalNames } from "./names.ts";
@@ -69,7 +69,7 @@ export function onlyTopFolders(place: string): string {
 }
 
 /** The record of a privacy. */
-type PrivacyRecord = Pick<FileRecord, "name"> & Partial<Pick<FileRecord, "stamp" | "deleted">>;
+type PrivacyRecord = Pick<FileRecord, "name"> & Partial<Pick<FileRecord, "stamp" | "deleted" | "more">>;
 
 /** The privacy that these records state. Lines of a backup have no stamps, and all of them count. */
 export function privacyOf(records: readonly PrivacyRecord[]): Privacy {
@@ -77,11 +77,13 @@ export function privacyOf(records: readonly PrivacyRecord[]): Privacy {
   const all = files.find(({ name }) => name === privateRingName);
   const site = files.flatMap(({ name }) => siteFolderOf(name) ?? []).sort()[0];
   if (all === undefined && site === undefined) return {};
-  const published = files.filter(({ stamp = "" }) => all !== undefined && stamp >= (all.stamp ?? ""))
-    .flatMap(({ name }) => publishedPlaceOf(name) ?? []);
-  if (site === undefined) return { isPrivate: true, published: published.slice(0, publishedMax) };
+  const counted = files.filter(({ stamp = "" }) => all !== undefined && stamp >= (all.stamp ?? ""));
+  const placesOf = (some: readonly PrivacyRecord[]) => some.flatMap(({ name }) => publishedPlaceOf(name) ?? []);
+  const [published, carried] = [placesOf(counted), placesOf(counted.filter((one) => factOf(one, "turns")))];
+  const common = { isPrivate: true, ...(carried.length > 0 && { carried }) } as const;
+  if (site === undefined) return { ...common, published: published.slice(0, publishedMax) };
   const folders = new Set([site, ...published.filter(isTopFolder)]);
-  return { isPrivate: true, published: [...folders].slice(0, publishedMax), site };
+  return { ...common, published: [...folders].slice(0, publishedMax), site };
 }
 
 /** The privacy after a change with these lines. */
@@ -89,9 +91,12 @@ export function privacyAfter(privacy: Privacy, lines: readonly ListedFile[]): Pr
   const changed = lines.filter(isPrivacyLine);
   if (changed.length === 0) return privacy;
   const records = new Map<string, PrivacyRecord>(linesOfPrivacy(privacy).map(({ name }) => [name, { name }]));
-  for (const { name, sha256 } of changed) {
+  for (const name of privacy.carried?.map(publicationOf) ?? []) {
+    records.set(name, { name, more: withFacts(undefined, { turns: [] }) });
+  }
+  for (const { name, sha256, more = "" } of changed) {
     if (sha256 === undefined) records.delete(name);
-    else records.set(name, { name, stamp: stampLast });
+    else records.set(name, { name, stamp: stampLast, more });
   }
   return privacyOf([...records.values()]);
 }
@@ -104,6 +109,19 @@ export function isPublished({ isPrivate, published = [] }: Privacy, name: string
   if (!isPrivate) return true;
   const normal = name.normalize();
   return published.some((place) => place.endsWith("/") && normal.startsWith(place));
+}
+
+/** Whether a name is in a folder that a rename or an undo has published (`lib/server/access/publications.ts`). */
+export function isCarried({ carried }: Privacy, name: string): boolean {
+  return carried !== undefined && carried.some((folder) => name.normalize().startsWith(folder));
+}
+
+/**
+ * Whether a file in such a folder is private all the same: the server that has stored it took the folder for private,
+ * as behind a partition. Every other file there has the fact `shown`.
+ */
+export function isUnshown(privacy: Privacy, record: Pick<FileRecord, "name" | "deleted" | "more">): boolean {
+  return isCarried(privacy, record.name) && !record.deleted && factOf(record, "shown") === undefined;
 }
 
 /**

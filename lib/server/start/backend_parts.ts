@@ -6,6 +6,7 @@ import { ComputerKeeper } from "../access/computers/computer_keeper.ts";
 import { MirrorKeeper } from "../access/computers/mirror_keeper.ts";
 import { LinkEnds } from "../access/link_ends.ts";
 import { PrivacyKeeper } from "../access/privacy_keeper.ts";
+import { Publications } from "../access/publications.ts";
 import { Revocations } from "../access/revocations.ts";
 import { ServerBackend } from "../backend/backend.ts";
 import { ChangeFeed } from "../backend/change_feed.ts";
@@ -67,7 +68,8 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   });
   const links = new LinkEnds(backend, driver);
   const objects = new ObjectIndex(backend);
-  const rules = { permissions, links, objects, revocations: new Revocations(backend, lower) };
+  const publications = new Publications(backend, domains);
+  const rules = { permissions, publications, links, objects, revocations: new Revocations(backend, lower) };
   const lists = new ChangeLists(store, fetcher);
   const siteChanges = new SiteChanges({ ...lower, ...rules, backend, privacyKeeper, lists });
   const mirrors = new MirrorKeeper(backend, { self: store.id, jobs, secrets });

@@ -1,15 +1,16 @@
 /**
  * Deletes and moves the folders that exist without files: mirrors, WebDAV and the page make their markers. A marker
- * with a permission stays: a private folder stays private under its old name. All names of folders here have a slash at
- * the end.
+ * with a permission stays: a private folder stays private under its old name. That of a published folder goes along, and
+ * so tells the server about an empty one. All names of folders here have a slash at the end.
  */
 import type { RingClient } from "../../client/client.ts";
 import { unlessKind } from "../../client/ring_error.ts";
-import { markerNameOf } from "../../protocol/internal_files/marker.ts";
+import { isClosing, markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
+import type { StatusAnswer } from "../../protocol/requests.ts";
 import type { FileAnswer } from "../../ring/answer.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { areInBucket } from "../places.ts";
@@ -23,16 +24,17 @@ export interface MarkedFolder {
   readonly marker: FileRecord;
 }
 
-/** Lists the marked folders in a folder, and the folder itself. `mounts` are those of the status. */
+/** Lists the marked folders in a folder, and the folder itself. */
 export async function listMarked(
   client: RingClient,
-  { folder, mounts }: { readonly folder: string; readonly mounts: readonly string[] | undefined },
+  { folder, mounts, published = [], site }: { readonly folder: string } & Partial<StatusAnswer>,
 ): Promise<readonly MarkedFolder[]> {
   const prefix = folder === "/" ? "" : folder.normalize();
   const markers = await Array.fromAsync(client.list(markerNameOf(prefix)));
-  return markers.map((marker) => ({ name: placeOf(marker.name)?.normalize() ?? "", marker })).filter((
-    { name, marker },
-  ) => name.startsWith(prefix) && factOf(marker, "acl") === undefined && !areInBucket([{ name }], mounts));
+  const goesAlong = ({ name, marker }: MarkedFolder) =>
+    factOf(marker, "acl") === undefined || (published.includes(name) && name !== site && !isClosing(marker));
+  return markers.map((marker) => ({ name: placeOf(marker.name)?.normalize() ?? "", marker }))
+    .filter((one) => one.name.startsWith(prefix) && goesAlong(one) && !areInBucket([one], mounts));
 }
 
 /** Whether a folder has a marker, with or without a permission. */
