@@ -26,6 +26,11 @@ export class PublicationPast {
     else this.#turns = [...earlier, { stamp: record.stamp, command: factOf(record, "command") ?? "" }];
   }
 
+  /** The stamp of the first beginning; empty if there is none. */
+  get since(): Stamp {
+    return this.#turns[0]?.stamp ?? "";
+  }
+
   /** Whether the folder was public, until it was moved or deleted. */
   get hasEnded(): boolean {
     return this.record?.deleted === true && this.#turns.length > 0;
@@ -55,7 +60,8 @@ export class PublicationPast {
 
   /** The line that ends the publication. With its permission, the tombstone outlasts `ring gc`. */
   ending(): ListedFile {
-    const turns = this.record?.deleted === true || this.#turns.length === 0 ? undefined : [...this.#turns];
+    // A server that lacks the publication cannot list its past.
+    const turns = this.#turns.length % 2 === 1 ? this.#turns : undefined;
     return { name: publicationOf(this.folder), more: withFacts(undefined, { turns, acl: "private" }) };
   }
 }

@@ -11,7 +11,7 @@
  * | files are deleted, even all; or a copy replaces the folder          | stays                     |
  *
  * The fact `removes` tells the deletion of a folder from that of its files (`lib/files/versions/place_end.ts`). An empty
- * folder is deleted with its marker.
+ * folder is deleted with its marker. A mirror may not say what it removes, but it marks an emptied folder that stays.
  *
  * A name is published only if that shows no file to anybody who could not read it before. Otherwise the change is made
  * all the same, and the folder is private. This server cannot see what others store meanwhile, as behind a partition.
@@ -177,8 +177,11 @@ class Plan {
     const removals = lines.filter((line) => removes(line, folder));
     if (removals.some(({ moved }) => moved)) return true;
     // Programs deploy by moving or copying a folder over the old one.
-    if (removals.length === 0 || lines.some(({ sha256 }) => sha256 !== undefined)) return false;
-    return removals.some((line) => factOf(line, "removes")) || (await this.#findStaying(folder))?.length === 0;
+    if (lines.some(({ sha256 }) => sha256 !== undefined)) return false;
+    if (removals.some((line) => factOf(line, "removes"))) return true;
+    const isOfMirror = (line: ListedFile) => factOf(line, "series") && factOf(line, "removes") === undefined;
+    const isUnmarked = lines.some(isOfMirror) && (await this.#listMarkers(folder))?.every(({ deleted }) => deleted);
+    return (removals.length > 0 || isUnmarked === true) && (await this.#findStaying(folder))?.length === 0;
   }
 
   /** The name to which the change moves a folder with all its files. */
