@@ -317,7 +317,7 @@ export async function assertNoSecret(
 }
 
 /** The name that `cp -r` and rsync keep of a folder: `photos/` for `photos`, none for `photos/` and `.`. */
-function folderNameOf(path: string): string {
+export function folderNameOf(path: string): string {
   return /(^|\/)\.{0,2}$/.test(path) ? "" : `${basename(path)}/`;
 }
 
