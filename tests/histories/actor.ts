@@ -82,6 +82,8 @@ export interface Result {
   readonly wrongFolders?: readonly string[];
   readonly revertedPermissions?: readonly string[];
   readonly lostLinks?: readonly string[];
+  /** The findings about published folders that were moved, deleted or brought back. */
+  readonly wrongPublications?: readonly string[];
   /** The differences between a list of deleted files and the model. */
   readonly wrongTrash?: readonly string[];
   /** The differences between the list of access and the model. */

@@ -231,6 +231,7 @@ function dueKind(dice: Dice): string | undefined {
   if (last === "guestPut" && dice.chance(0.5)) return dice.pick(["guestPut", "promote"]);
   const { isPrivate, published } = model.privacy;
   if (isPrivate && published.length === 0 && dice.chance(0.3)) return "public";
+  if (isPrivate && last === "public" && dice.chance(0.4)) return dice.pick(["move", "move", "delete"]);
   const isAllPublic = model.files.values().every((file) => model.readersOf(file).has("stranger"));
   return isAllPublic && dice.chance(0.3) ? dice.oneOf("private", "private", "password") : undefined;
 }
@@ -260,6 +261,7 @@ class History implements AsyncDisposable {
     commands: new Map(),
     marks: { closed: new Set(), opened: new Set() },
     markedFolders: new Set(),
+    published: new Set(),
   };
 
   private constructor(setup: Setup, parts: { ring: Ring; store: Server | undefined; resources: AsyncDisposableStack }) {
@@ -422,12 +424,12 @@ class History implements AsyncDisposable {
     }
     const [after = before] = views.values();
     this.#view = after;
-    const { writes = [], otherWrites = [], alternatives = [], route, mayClose, isByMirror = false } = plan;
+    const { writes = [], otherWrites = [], alternatives = [], route, removes, mayClose, isByMirror = false } = plan;
     const kind = isByMirror ? "mirror" : step.do;
     const isClosed = this.#ring.takeFlaggedStart() && !model.privacy.isPrivate;
     const closing: Intent = isClosed ? { privacy: RingPrivacy.closed } : {};
     const chosen = result.privacy && { privacy: result.privacy };
-    const tried = { writes, otherWrites, alternatives, route, mayClose };
+    const tried = { writes, otherWrites, alternatives, route, removes, mayClose };
     const done: Intent = { ...result.isOk ? plan : tried, ...chosen, ...closing };
     const [rulesBefore, privacyBefore, madeBefore] = [model.rules, model.privacy, model.folders.made];
     model.apply(done, { before, after, person, kind, isOk: result.isOk });

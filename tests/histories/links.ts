@@ -115,7 +115,7 @@ function duePlace(
     ![from, to].some((name) => name.startsWith(mountedFolder));
   const isUsed = namesAt(before, next).length > 0 || linked.some((other) => isWithin(other, next)) ||
     (madeBefore.has(next) && !moves?.places.includes(next));
-  return isMoved && !isUsed && isPrivate(played, next) ? next : undefined;
+  return isMoved && !isUsed && keepsReaders(played, next) ? next : undefined;
 }
 
 /** The files that a link opens at its new place, and has not opened `from` its old one. */
@@ -127,8 +127,14 @@ function findWidened(played: Played, { guest, from }: { guest: Person; from: str
   const written = new Set([...intent.writes ?? [], ...intent.otherWrites ?? []].map(({ name }) => name));
   const isKnown = (file: string) => before.files.has(from + file.slice(place.length)) || written.has(file);
   const others = [...namesAt(before, place), ...namesAt(after, place).filter((file) => !isKnown(file))];
-  const isOpen = namesAt(after, place).length > 0 && !isPrivate(played, place);
+  const isOpen = namesAt(after, place).length > 0 && !keepsReaders(played, place);
   return [...others, ...isOpen ? [`the public ${place}`] : []].map((one) => `${name} has followed ${from} to ${one}`);
+}
+
+/** Whether a place that a folder has moved to is private, or has been published with it. */
+function keepsReaders(played: Played, place: string): boolean {
+  const begun = played.after.published.difference(played.before.published);
+  return isPrivate(played, place) || begun.values().some((folder) => isWithin(place, folder));
 }
 
 /** Whether a place is private. A password is not enough. */

@@ -32,6 +32,11 @@ export class MadeFolders {
     return this.made.has(folder) && this.#mirrored.has(folder);
   }
 
+  /** Whether a folder, or one in it, has ever existed without files. */
+  wasMade(folder: string): boolean {
+    return this.#everMade.values().some((made) => isWithin(made, folder));
+  }
+
   follow(change: Change): void {
     const { intent, after, kind, privacy } = change;
     const [made, wrong] = [new Set<string>(), [] as string[]];

@@ -26,6 +26,7 @@ import {
   passwordIn,
 } from "./names.ts";
 import { everybody, isBeforeGrant, isReaderOf, isWriterOf, type Person, type Visitor } from "./people.ts";
+import { Publications } from "./publications.ts";
 import { type Deployed, type PutBy, putByAfter } from "./spared_files.ts";
 import type { Setup } from "./script.ts";
 import { RingPrivacy } from "./ring_privacy.ts";
@@ -94,6 +95,8 @@ export interface Intent {
   readonly alternatives?: readonly (Write & { readonly optional: Exception })[];
   /** The file or folder that is moved or copied, and its new name. */
   readonly route?: { readonly place: string; readonly to: string } | undefined;
+  /** The file or folder that is moved or deleted as a whole. */
+  readonly removes?: string | undefined;
   /** Whether it restores deleted files from the trash. */
   readonly isFromTrash?: true;
   /** The place that the owner opens by name. */
@@ -268,6 +271,7 @@ export class Model {
   /** The versions that were replaced or deleted, the oldest first. */
   readonly ended: Version[] = [];
   readonly folders: MadeFolders;
+  readonly publications: Publications;
   readonly marks = new Marks();
   // The results of steps, by their IDs.
   readonly steps = new Map<number, Past>();
@@ -290,11 +294,12 @@ export class Model {
   /** The last step that has changed a file or a rule. */
   lastChange: number | undefined;
 
-  constructor(setup: Pick<Setup, "isPrivate" | "site" | "hasMount">) {
+  constructor(setup: Pick<Setup, "isPrivate" | "site" | "hasMount" | "hasDomain">) {
     const { isPrivate, site } = setup;
     this.privacy = site ? RingPrivacy.withSite(site) : isPrivate ? RingPrivacy.closed : RingPrivacy.public;
     this.rules = new PlaceRules(this.files, noMarks);
     this.folders = new MadeFolders(setup);
+    this.publications = new Publications(setup);
   }
 
   /** Whether a place is a private folder, or is in one. The privacy of the whole ring does not count. */
@@ -339,7 +344,8 @@ export class Model {
   apply(intent: Intent, outcome: Outcome): void {
     const { before, after, person } = outcome;
     const files = new Map(this.files);
-    const privacy = intent.privacy ?? this.privacy.after(intent);
+    const asked = intent.privacy ?? this.privacy.after(intent);
+    const privacy = this.publications.follow({ ...outcome, intent, model: this }, asked);
     this.folders.follow({ ...outcome, intent, model: this, privacy });
     this.marks.follow({ ...outcome, intent, model: this, privacy });
     const changed = changedNames(before, after);

@@ -22,6 +22,11 @@ export class RingPrivacy {
     return this.site === undefined ? this : new RingPrivacy(true, this.published);
   }
 
+  /** The privacy after published folders were moved, deleted or brought back. */
+  withPublished({ ended, begun }: Record<"ended" | "begun", readonly string[]>): RingPrivacy {
+    return new RingPrivacy(true, [...this.published.filter((place) => !ended.includes(place)), ...begun], this.site);
+  }
+
   /** Whether it keeps all visitors from a file or a folder. */
   hides(name: string): boolean {
     return this.isPrivate && !this.published.some((place) => isWithin(name, place));

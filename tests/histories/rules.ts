@@ -315,6 +315,12 @@ export const rules = {
   /** No undo or restore reverts `ring private` or `ring public` of a folder. */
   folderPermissions: ({ result }: Evidence) => result.revertedPermissions ?? [],
 
+  /**
+   * A published folder stays published if the owner renames it to an unused name at the top. Any other move, and a
+   * deletion, ends that until an undo. No file becomes public by any of these, and a guest knows who reads an upload.
+   */
+  publications: ({ model, result }: Evidence) => [...model.publications.wrong, ...result.wrongPublications ?? []],
+
   /** A link follows the rename of an empty folder, ends with its deletion, and follows their undos. */
   folderLinks: ({ result }: Evidence) => result.lostLinks ?? [],
 

@@ -88,6 +88,11 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
       0,
     ], ["overtake", "page", 0, 0]],
   },
+  {
+    do: "publishedFolders",
+    events: [["publish", "cli", 0, 0], ["rename", "page", 0, 1], ["undo", "cli", 0, 0], ["split", "cli", 0, 2]],
+  },
+  { do: "privateNamesake", command: "put" },
   { do: "nights", nights: [{ keep: 1 }, { cleansUp: true }] },
   { do: "lackingBackup", bytesMax: 30, deleted: "bbb/y.txt", keeps: true, events: ["restart", "forget", "gc"] },
   { do: "download", place: "ddd/", to: "eee/" },

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { isClosing } from "../../lib/protocol/internal_files/marker.ts";
 import { placeOf } from "../../lib/protocol/internal_files/names.ts";
+import { privacyOf } from "../../lib/protocol/internal_files/privacy.ts";
 import { factsOf } from "../../lib/protocol/records/facts.ts";
 import { isFromGuest } from "../../lib/protocol/records/guest_files.ts";
 import { isInternalFile } from "../../lib/protocol/records/name.ts";
@@ -58,6 +59,8 @@ export interface View {
   readonly commands: ReadonlyMap<string, string>;
   /** The folders that exist even without files. */
   readonly markedFolders: ReadonlySet<string>;
+  /** The exceptions in a private ring. */
+  readonly published: ReadonlySet<string>;
   /** The private files and folders, and the files with `public-read`. None in a ring with a site folder. */
   readonly marks: { readonly closed: ReadonlySet<string>; readonly opened: ReadonlySet<string> };
 }
@@ -125,6 +128,7 @@ export async function look(
     markedFolders: new Set(
       listed.filter(({ deleted }) => !deleted).flatMap(({ name }) => placeOf(name) ?? []).filter(isFolder),
     ),
+    published: new Set(privacyOf(listed).published),
     marks: marksIn(hasSite ? [] : listed),
   };
 }

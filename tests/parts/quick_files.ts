@@ -124,6 +124,7 @@ await loadPart({
   "tests/certificates/certificate_test.ts": () => import("../certificates/certificate_test.ts"),
   "tests/certificates/der_test.ts": () => import("../certificates/der_test.ts"),
   "tests/cli/access/login_test.ts": () => import("../cli/access/login_test.ts"),
+  "tests/cli/access/private_namesake_test.ts": () => import("../cli/access/private_namesake_test.ts"),
   "tests/cli/access/public_flag_test.ts": () => import("../cli/access/public_flag_test.ts"),
   "tests/cli/connection/find_ring_test.ts": () => import("../cli/connection/find_ring_test.ts"),
   "tests/cli/context_test.ts": () => import("../cli/context_test.ts"),

@@ -159,7 +159,9 @@ export const remove: StepKind<Delete> = {
       if (!isFolder(place)) return actor.s3("delete-object", { method: "DELETE", name: place });
       return deleteObjects(actor, writes.map(({ name }) => name));
     };
-    return { writes, run, mustSucceed: actor.person === actor.server.owner };
+    // S3 knows no folders.
+    const removes = via === "s3" ? undefined : isOwnFolder ? `${place}/` : place;
+    return { writes, removes, run, mustSucceed: actor.person === actor.server.owner };
   },
 };
 
@@ -226,6 +228,7 @@ export const move: StepKind<Route & ByGuest & { readonly via: "dav" | "page" | "
     return {
       writes,
       route,
+      removes: route.place,
       mustSucceed: !findObstacle(writes, { scene, places: [place, to] }) && (via === "dav" || !exists(scene, to)),
       run: () =>
         via === "cli"

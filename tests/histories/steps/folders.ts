@@ -241,7 +241,7 @@ export const mirror: StepKind<Mirrored> = {
       return { isOk: true, text: running.output };
     };
     const route = to === undefined ? undefined : { place, to };
-    return { writes: writes.map((write) => ({ ...write, putBy: "person" })), route, run };
+    return { writes: writes.map((write) => ({ ...write, putBy: "person" })), route, removes: route?.place, run };
   },
 };
 

@@ -30,6 +30,7 @@ import { lookAt, placelessLink, putFilm, putHeld } from "./photos.ts";
 import { getLarge, guess, putLarge } from "./pieces.ts";
 import { program } from "./programs.ts";
 import { protectedPhotos } from "./protected_photos.ts";
+import { privateNamesake, publishedFolders } from "./published_folders.ts";
 import { race } from "./race.ts";
 import { listen, read } from "./reads.ts";
 import { relink } from "./relink.ts";
@@ -145,6 +146,8 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     fillingDisk,
     reusedNames,
     emptyFolders,
+    publishedFolders,
+    privateNamesake,
     protectedPhotos,
     splitEdits,
     restoredDatabase,

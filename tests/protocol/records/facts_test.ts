@@ -4,6 +4,8 @@ import { factOf, type Facts, factsOf, withFacts } from "../../../lib/protocol/re
 const all: Required<Facts> = {
   deployed: [{ depth: 1, from: "01a2b1f70225-0002-4367c8d9c529ea25fdea58b16815ba61", isByName: true }],
   endsPreviews: 1,
+  shown: true,
+  turns: [],
   ownerOnly: true,
   login: "0123456789ab",
   by: "::1",
