@@ -234,6 +234,8 @@ export interface OwnStatus extends Partial<Omit<StatusAnswer, "changes">> {
   rights?: Record<"read" | "write" | "add", readonly string[]>;
   /** Whether this key is that of a link. */
   isLink?: boolean;
+  /** Only for a guest: the visitors who can read what the guest uploads. */
+  uploadReaders?: "everybody" | "password" | undefined;
   /** The oldest first. */
   changes?: readonly MemberChange[];
 }

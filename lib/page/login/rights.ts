@@ -45,6 +45,12 @@ export function followLink(status: OwnStatus | undefined): boolean {
   return true;
 }
 
+/** The warning for a guest who uploads into a folder that visitors read. */
+const uploadWarnings = {
+  everybody: "This folder is public: everybody can read the files that you add, also without this link.",
+  password: "This folder is on a web site: everybody with its password can read the files that you add.",
+};
+
 /** Whether this user can only add files, and sees none. */
 export function isAdder({ rights }: OwnStatus | undefined = {}): boolean {
   return rights !== undefined && rights.read.length === 0 && rights.add.length > 0;
@@ -99,6 +105,9 @@ export function showRights(
   classList.toggle("owner", hasSecret === true && needsLogin !== true && rights === undefined);
   setText(find("access", HTMLElement), hasLogin ? access : "");
   find("partial-hint", HTMLElement).hidden = status?.isPartial !== true || needsLogin === true;
+  const readers = find("upload-readers", HTMLElement);
+  readers.hidden = status?.uploadReaders === undefined;
+  setText(readers, status?.uploadReaders ? uploadWarnings[status.uploadReaders] : "");
   const hint = find("site-hint", HTMLElement);
   hint.hidden = site === undefined || folder !== "" || isGuest(status);
   setText(hint, `Your site is in ${site}. What you add outside the public folders is private.`);
