@@ -20,7 +20,7 @@ testWithoutSite("the requests of a sync of two files share their connections", a
   using wire = new Wire();
   await owner.run("sync ~/site/");
   // The first STATUS finds the site's folder, and the first LIST the private folders.
-  assertEquals(wire.messages.join(" "), "STATUS LIST STATUS LIST LIST LIST PACK CHANGE LIST LIST");
+  assertEquals(wire.messages.join(" "), "STATUS LIST LIST STATUS LIST LIST LIST PACK CHANGE LIST LIST");
   // It is one, unless a busy machine lets the connection wait.
   assert(wire.connections < 3, `${wire.connections} connections`);
 });

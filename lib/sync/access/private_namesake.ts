@@ -5,9 +5,11 @@
  */
 import { basename, resolve } from "node:path";
 import type { RingClient } from "../../client/client.ts";
+import { hasWeb } from "../../protocol/internal_files/visited_folder.ts";
 import { isInternalFile, nameError, quotePath } from "../../protocol/records/name.ts";
+import type { StatusAnswer } from "../../protocol/requests.ts";
 import { LocalError } from "../local_error.ts";
-import { findPrivateAbove, findPublic } from "../public_places.ts";
+import { findPrivateAbove } from "../public_places.ts";
 import { shellWord } from "../words.ts";
 
 /**
@@ -17,9 +19,13 @@ import { shellWord } from "../words.ts";
  */
 export async function assertNoPrivateNamesake(
   client: RingClient,
-  { folders, notDone }: { readonly folders: readonly string[]; readonly notDone: "uploaded" | "synced" },
+  { folders, status, notDone }: {
+    readonly folders: readonly string[];
+    readonly status: StatusAnswer;
+    readonly notDone: "uploaded" | "synced";
+  },
 ): Promise<void> {
-  if ((await findPublic(client, [""])).length === 0) return;
+  if (status.isPrivate || !hasWeb(status)) return;
   for (const folder of folders) {
     const name = basename(resolve(folder)).normalize();
     if (nameError(name) !== undefined || isInternalFile(`${name}/`)) continue;
