@@ -230,6 +230,11 @@ class Folders {
     await this.#check("the partition", secret);
     await this.#owner.http({ method: "PUT", path: secret, body: textOf("text2") });
     await this.#check("a new version", secret);
+    const { text } = await this.#owner.http({ method: "GET", path: `_ring/folder.json?name=${to}` });
+    const locked = JSON.parse(text).entries.filter(({ isPrivate }: { isPrivate?: true }) => isPrivate);
+    if (locked.length !== 1) this.wrong.push(`the web UI shows ${locked.length} private files in ${to}`);
+    this.#expect(await this.#owner.ring("public", secret));
+    await this.#check("ring public");
   }
 
   async #check(event: string, secret?: string): Promise<void> {

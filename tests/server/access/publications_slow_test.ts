@@ -247,7 +247,7 @@ testAsOwner("the site folder and a domain's folder stay published under their na
 
 testAsOwner("a link follows the rename of its published folder", async (owner) => {
   await publish(owner);
-  await run(owner, "key add guest --link --read media/");
+  await run(owner, "POST /_ring/share?name=guest&folder=media/&kind=read");
   assertStringIncludes(await run(owner, "move media/ press/"), 'now opens "press/"');
   assertStringIncludes(await run(owner, "undo --yes"), 'now opens "media/"');
   await assertPublished(owner, "media/");
