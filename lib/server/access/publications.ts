@@ -53,7 +53,6 @@ import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
 import { emptySha256, pageRecordsMax } from "../../ring/file_record.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { describeFolderChanges, type FolderChange, type Keeper } from "../../status/folder_changes.ts";
-import type { RingDomains } from "../domains/ring_domains.ts";
 import { isLateUpload } from "./late_uploads.ts";
 
 /** The lines that a change needs besides its own, and the sentences for its client. */
@@ -69,14 +68,19 @@ interface Arrival {
   readonly files: readonly { readonly line: ListedFile; readonly from: string | undefined }[];
 }
 
+/** The domains of all servers. */
+interface Domains {
+  showsFilesOf(folder: string): boolean;
+}
+
 const unlisted = "this server cannot list its files now";
 
 /** Plans the publications for the changes at one server. */
 export class Publications {
   readonly #backend: Files;
-  readonly #domains: Pick<RingDomains, "showsFilesOf">;
+  readonly #domains: Domains;
 
-  constructor(backend: Files, domains: Pick<RingDomains, "showsFilesOf">) {
+  constructor(backend: Files, domains: Domains) {
     this.#backend = backend;
     this.#domains = domains;
   }
