@@ -189,6 +189,8 @@ export type Input =
     readonly type: "collected";
     readonly token: Token;
     readonly dropped: number;
+    /** Present if the disk is too full even to drop tombstones. */
+    readonly lacksRoom?: true;
     /** The digest of the store's files now. */
     readonly files: string;
   }

@@ -203,7 +203,7 @@ export class Trash {
     return this.#past.read((store) => {
       const ended = store.endOf(record) ?? 0;
       const isKept = ended > store.retention.oldest && hasReplaced(store, deletion, record);
-      return isKept ? { record, deletion, until: Math.floor(ended + store.retention.keepMs) } : undefined;
+      return isKept ? { record, deletion, until: Math.floor(store.retention.keptUntil(ended)) } : undefined;
     });
   }
 

@@ -9,7 +9,7 @@ import { quoteFolder, quotePath } from "../../protocol/records/name.ts";
 import { utcText } from "../../ring/utc_text.ts";
 import { sizeText } from "../../runtime/counts.ts";
 import { FileTooLargeError, type Lack, type NewBody, StoreFullError } from "../../storage/store.ts";
-import { isTooManyOpenFiles } from "../../storage/system/disk_error.ts";
+import { fullDiskRefusal, isTooManyOpenFiles } from "../../storage/system/disk_error.ts";
 import type { Driver } from "./driver.ts";
 
 type StoreReader = Pick<Driver, "read">;
@@ -68,7 +68,7 @@ function describeFullDisk(driver: StoreReader): string {
   const bytes = driver.read((store) => store.deletedBytes);
   const deleted = `. Deleted files take ${sizeText(bytes)}, but are evicted only for an upload of known size that ` +
     "then fits";
-  return `There is no room left on this server's disk: free some disk space${bytes > 0 ? deleted : ""}`;
+  return fullDiskRefusal.error + (bytes > 0 ? deleted : "");
 }
 
 /** The answer if the store cannot take a body now, but works; `undefined` for other errors. */

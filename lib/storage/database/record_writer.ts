@@ -162,7 +162,7 @@ export class RecordWriter {
         versions.saveGaps(removals);
         return result;
       });
-    const result = versions.log.during(commit);
+    const result = versions.during(commit);
     this.totals = totals;
     for (const removal of removals) this.removals.note(removal);
     versions.staged.noteChanges(changes, staged);

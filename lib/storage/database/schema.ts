@@ -294,7 +294,8 @@ export class FormatMark {
   }
 }
 
-const readCompleteness = objectOf({}, {
+/** Reads the saved facts about the files that a server lacks. */
+export const readCompleteness = objectOf({}, {
   lacks: listOf(objectOf({ id: readId, files: readCount }, { known: readCount, isReported: readTrue }), membersMax),
   collectedUpTo: readStamp,
   firstFilesAt: listOf(readId, membersMax),

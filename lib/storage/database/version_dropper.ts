@@ -52,12 +52,15 @@ export class VersionDropper {
     }
   }
 
-  /** Drops versions on a full disk, or else entries of the log that have no space. Returns whether there were any. */
+  /**
+   * Drops versions on a full disk, or else entries of the log that have no space. Returns whether it has: that needs a
+   * transaction, and other programs may have taken the space of the reserve.
+   */
   dropForSpace(chosen: readonly Droppable[]): boolean {
-    if (chosen.length === 0) return this.#cutLog();
-    this.drop(chosen);
+    if (chosen.length === 0) return ifSpace("cut the log", () => this.#cutLog()) ?? false;
+    const hasDropped = ifSpace("drop versions", () => (this.drop(chosen), true)) ?? false;
     this.#freeDropped();
-    return true;
+    return hasDropped;
   }
 
   /** Drops staged files, and gives their space back to the disk. */

@@ -46,7 +46,7 @@ import type {
 import { type Amount, higherStamp, isContent, isOutsideQuota, isPart, readDifferingBuckets } from "../store_rules.ts";
 import type { Removals } from "../versions/removals.ts";
 import { Gaps } from "../versions/version_gaps.ts";
-import { dropStep, isStaged, purgedBy, versionSpace } from "../versions/version_rules.ts";
+import { dropStep, isStaged, versionSpace } from "../versions/version_rules.ts";
 import { attempt, diskError, fullError, ifSpace } from "../system/disk_error.ts";
 import { DueSpace } from "./due_space.ts";
 import { PrivateDueLog } from "./private_due_log.ts";
@@ -121,27 +121,21 @@ export class DiskStore implements Store {
   }
 
   load(): StoredRing {
-    const { changes, server, writer } = this.#parts;
+    const { changes, ring, writer } = this.#parts;
+    const { stampCeiling, ...saved } = ring.load();
     return {
-      incarnation: server.incarnation(),
-      members: server.members(),
-      ...server.completeness(),
+      ...saved,
       ...optional("due", this.dueSpace.load()),
       highestStamp: [writer.totals.highestStamp, changes.unfinished?.stamp ?? stampZero].reduce(
         higherStamp,
-        server.stampCeiling(),
+        stampCeiling,
       ),
     };
   }
 
-  /**
-   * @throws {StoreFullError} If even the reserve is used up.
-   * @throws {StoreFailedError} If the disk fails. This applies to all methods that write.
-   */
+  /** @throws {StoreFailedError} If the disk fails. This applies to all methods that write. */
   save(ring: SavedRing): void {
-    const { server, space, transactions } = this.#parts;
-    space.withReserve("save the list of members", () => transactions.run(() => server.save(ring)));
-    space.noteTransaction();
+    this.#parts.ring.save(ring);
     // Now the records that have ended due ones are durable.
     this.dueSpace.save(ring, this.id);
   }
@@ -172,14 +166,13 @@ export class DiskStore implements Store {
   }
 
   digests(): string {
-    this.#parts.changes.applyAll();
-    return this.#parts.writer.totals.bucketDigests;
+    this.#parts.changes.applyAllThatFit();
+    return this.#parts.changes.totals.bucketDigests;
   }
 
   compare(options: CompareOptions): FileRecord[] {
-    const { changes, records } = this.#parts;
-    changes.applyAll();
-    const read = records.readBucket.bind(records);
+    const { changes } = this.#parts;
+    const read = changes.readBucket.bind(changes);
     return attempt("read the records", () => readDifferingBuckets({ ...options, own: this.digests() }, read));
   }
 
@@ -206,9 +199,8 @@ export class DiskStore implements Store {
         ...this.write(batch.slice(at + 1)),
       ];
     }
-    // A purge drops versions whose bodies the remaining records of a change may need.
-    if (batch.some(({ record }) => purgedBy(record) !== undefined)) changes.applyAll();
-    changes.applyNames(batch.map(({ record }) => record.name));
+    const refused = changes.applyBefore(batch);
+    if (refused !== undefined) return refused;
     if (batch.some(({ record }) => isStaged(record.name) || isPart(record))) eviction.noteUnfinished();
     const outcomes = this.#staging(batch, () => transactionsOf(batch).flatMap((part) => batches.write(part)));
     if (batch.some(({ record }) => !record.deleted && isContent(record))) shared.evictAbandoned();
@@ -236,10 +228,15 @@ export class DiskStore implements Store {
   }
 
   applyChange(): boolean {
-    const { changes, trimming } = this.#parts;
-    if (changes.pending !== undefined) changes.applySome();
+    const { changes, ring, trimming } = this.#parts;
+    ring.resume();
+    if (changes.pending !== undefined) changes.step();
     else trimming.step();
-    return changes.pending !== undefined || trimming.isBusy;
+    return !changes.isStalled && (changes.pending !== undefined || trimming.isBusy);
+  }
+
+  get mayResumeWrites(): boolean {
+    return this.#parts.mayResumeWrites;
   }
 
   get keepsAllReplaced(): boolean {
@@ -259,6 +256,10 @@ export class DiskStore implements Store {
     if (versions.purges.needsErasing) dropper.erasePurged();
     // The log can be copied only if all of it is durable: no transaction may have begun since the sync.
     if (transactions.count === count && log.copyIfLong()) longLog.noteCopy();
+  }
+
+  syncNow(): void {
+    this.#parts.syncNow();
   }
 
   whenWritable(): Promise<void> {
@@ -349,23 +350,15 @@ export class DiskStore implements Store {
   }
 
   summary(): StoreSummary {
-    return this.#parts.writer.totals.summary;
+    return this.#parts.changes.totals.summary;
   }
 
   versions(options: VersionsOptions): FileRecord[] {
-    const { changes, versions } = this.#parts;
-    if (options.name !== undefined) changes.applyNames([options.name]);
-    // A change has no staged files.
-    else if (!isStaged(options.prefix ?? "")) changes.applyAll();
-    return attempt("read the versions", () => versions.rows.list(options));
+    return this.#parts.changes.versions(options);
   }
 
   recordsOf(names: readonly string[]): ReadonlyMap<string, readonly FileRecord[]> {
-    this.#parts.changes.applyNames(names);
-    return attempt(
-      "read the versions",
-      () => new Map(names.map((name) => [name, this.#parts.versions.recordsOf(name)])),
-    );
+    return this.#parts.changes.recordsOf(names);
   }
 
   history(options: HistoryOptions): LogPage {
@@ -433,7 +426,7 @@ export class DiskStore implements Store {
   }
 
   get versionsFrom(): number {
-    return Math.max(this.#parts.writer.totals.versionsFrom, this.#parts.versions.oldest);
+    return Math.max(this.#parts.writer.totals.versionsFrom, this.#parts.versions.unknownUntil);
   }
 
   get versionBytes(): number {

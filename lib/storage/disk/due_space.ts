@@ -1,6 +1,6 @@
 /**
  * The space for due records (`lib/ring/repair/due_records.ts`) in a data directory. They have to be saved on a disk that
- * is full, so their files are allocated in advance, and overwritten in place.
+ * is full, so their files are set aside (`set_aside.ts`).
  *
  * - `due.0` and `due.1` are logs. The first frame of a log has all entries, and each further one has some changes. When
  *   a log is full, the next generation begins in the other file, so a crash always leaves a whole one.
@@ -11,8 +11,7 @@
  * other records were omitted.
  */
 import { Buffer } from "node:buffer";
-import { randomBytes } from "node:crypto";
-import { crc32, deflateRawSync, inflateRawSync } from "node:zlib";
+import { deflateRawSync, inflateRawSync } from "node:zlib";
 import { listOf, objectOf, readCount, type Reader } from "../../protocol/field.ts";
 import { readDueEntry, readIds } from "../../protocol/wire/due_entries.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
@@ -22,10 +21,8 @@ import { type DueEntry, mergeDue } from "../../ring/repair/due_set.ts";
 import { isPermission } from "../../ring/repair/urgency.ts";
 import type { SavedRing } from "../../ring/step.ts";
 import { ignoring } from "../../runtime/errors.ts";
-import { writeAllSync } from "../../runtime/write_all.ts";
 import type { DueStore } from "../store.ts";
-import { ifFound, syncDirectory } from "../system/data_directory.ts";
-import { attempt, ifSpace } from "../system/disk_error.ts";
+import { decodeFrame, encodeFrame, SetAsideFiles } from "./set_aside.ts";
 
 /** The space of each log, in bytes: about 20,000 records. */
 export const logBytes = 1280 * 1024;
@@ -36,13 +33,8 @@ const entryBytesMax = 200;
 /** The space for bodies, in bytes. */
 export const dueBodyBytesMax = 6 * 1024 * 1024;
 
-/** The bytes before a frame: its length, and a checksum that includes the generation of its log. */
-const frameHeadBytes = 12;
-
 /** The bytes before a body. */
 export const bodyHeadBytes = 4;
-
-const fileMode = 0o600;
 
 const formatVersion = 1;
 
@@ -57,7 +49,7 @@ interface LogEnd {
 /** The files of due records in one data directory. */
 export class DueSpace implements DueStore {
   isUnsaved = false;
-  readonly #directory: string;
+  readonly #files: SetAsideFiles;
   readonly #entries = new Map<string, DueEntry>();
   /** The mark of omitted records, as the core has it. */
   #omittedAt: readonly MemberId[] = [];
@@ -70,8 +62,8 @@ export class DueSpace implements DueStore {
   #isAllocated = false;
 
   constructor(directory: string) {
-    this.#directory = directory;
-    const logs = [0, 1].map((index) => readLog(this.#read(`due.${index}`)));
+    this.#files = new SetAsideFiles(directory, "the due records");
+    const logs = [0, 1].map((index) => readLog(this.#files.read(`due.${index}`)));
     const [log] = logs.flatMap((log) => log ?? []).sort((a, b) => b.end.generation - a.end.generation);
     if (log === undefined) return;
     for (const { entries } of log.frames) mergeDue(this.#entries, entries);
@@ -87,7 +79,7 @@ export class DueSpace implements DueStore {
   allocate(): boolean {
     this.#isUsed = true;
     const sizes = [["due.0", logBytes], ["due.1", logBytes], ["due.bodies", dueBodyBytesMax]] as const;
-    this.#isAllocated ||= sizes.every(([name, bytes]) => this.#extend(name, bytes));
+    this.#isAllocated ||= sizes.every(([name, bytes]) => this.#files.extend(name, bytes));
     if (this.isUnsaved) this.#beginLog();
     return this.#isAllocated && !this.isUnsaved;
   }
@@ -104,7 +96,7 @@ export class DueSpace implements DueStore {
   }
 
   loadBodies(): readonly Uint8Array[] {
-    const [bytes, bodies]: [Buffer, Uint8Array[]] = [this.#read("due.bodies"), []];
+    const [bytes, bodies]: [Buffer, Uint8Array[]] = [this.#files.read("due.bodies"), []];
     for (let at = 0; at + bodyHeadBytes <= bytes.length;) {
       const end = at + bodyHeadBytes + bytes.readUInt32LE(at);
       if (end === at + bodyHeadBytes || end > bytes.length) break;
@@ -117,7 +109,7 @@ export class DueSpace implements DueStore {
   addBody(body: Uint8Array): void {
     const bytes = withSize(body);
     // The zeros end the list.
-    const isWritten = this.#write("due.bodies", {
+    const isWritten = this.#files.write("due.bodies", {
       bytes: Buffer.concat([bytes, Buffer.alloc(bodyHeadBytes)]),
       at: this.#bodiesEnd,
     });
@@ -127,7 +119,7 @@ export class DueSpace implements DueStore {
   replaceBodies(bodies: readonly Uint8Array[]): void {
     const kept = Buffer.concat(bodies.map(withSize));
     const bytes = Buffer.concat([kept], Math.max(kept.length + bodyHeadBytes, this.#bodiesEnd));
-    if (this.#write("due.bodies", { bytes, at: 0, isDurable: true })) this.#bodiesEnd = kept.length;
+    if (this.#files.write("due.bodies", { bytes, at: 0, isDurable: true })) this.#bodiesEnd = kept.length;
   }
 
   /** Adds changes to the current log, unless that has outgrown both its space and its entries. */
@@ -150,41 +142,10 @@ export class DueSpace implements DueStore {
   }
 
   #writeFrame(due: SavedDue, { generation, offset }: LogEnd): boolean {
-    const data = compressDue(due);
-    const bytes = Buffer.concat([Buffer.alloc(frameHeadBytes), data]);
-    bytes.writeUInt32LE(generation, 4);
-    bytes.writeUInt32LE(data.length, 8);
-    bytes.writeUInt32LE(crc32(bytes.subarray(4)), 0);
-    if (!this.#write(`due.${generation % 2}`, { bytes, at: offset, isDurable: true })) return false;
+    const bytes = encodeFrame({ generation, data: compressDue(due) });
+    if (!this.#files.write(`due.${generation % 2}`, { bytes, at: offset, isDurable: true })) return false;
     this.#end = { generation, offset: offset + bytes.length };
     return true;
-  }
-
-  /** Fills a file up to a size. Random bytes cannot be compressed by a file system. */
-  #extend(name: string, bytes: number): boolean {
-    const at = ifFound(() => Deno.statSync(`${this.#directory}/${name}`))?.size ?? 0;
-    if (at >= bytes) return true;
-    const filling = Buffer.alloc(bytes - at, randomBytes(Math.min(bytes - at, 256 * 1024)));
-    if (at === 0) filling.fill(0, 0, frameHeadBytes);
-    const isWritten = this.#write(name, { bytes: filling, at, isDurable: true });
-    if (at === 0) ifSpace("save the due records", () => syncDirectory(this.#directory));
-    return isWritten;
-  }
-
-  #read(name: string): Buffer {
-    const read = () => ifFound(() => Deno.readFileSync(`${this.#directory}/${name}`));
-    return Buffer.from(attempt("read the due records", read) ?? []);
-  }
-
-  /** Returns whether there was space. */
-  #write(name: string, { bytes, at, isDurable }: { bytes: Uint8Array; at: number; isDurable?: true }): boolean {
-    return ifSpace("save the due records", () => {
-      using file = Deno.openSync(`${this.#directory}/${name}`, { write: true, create: true, mode: fileMode });
-      file.seekSync(at, Deno.SeekMode.Start);
-      writeAllSync(file, bytes);
-      if (isDurable) file.syncDataSync();
-      return true;
-    }) ?? false;
   }
 }
 
@@ -198,14 +159,12 @@ function withSize(body: Uint8Array): Buffer {
 function readLog(bytes: Buffer): { readonly frames: readonly SavedDue[]; readonly end: LogEnd } | undefined {
   const frames: SavedDue[] = [];
   let end: LogEnd | undefined;
-  for (let at = 0; at + frameHeadBytes <= bytes.length; at = end.offset) {
-    const [generation, offset] = [bytes.readUInt32LE(at + 4), at + frameHeadBytes + bytes.readUInt32LE(at + 8)];
-    const isSound = offset <= bytes.length && crc32(bytes.subarray(at + 4, offset)) === bytes.readUInt32LE(at);
-    if (!isSound || generation !== (end?.generation ?? generation)) break;
-    const frame = decodeDue(bytes.subarray(at + frameHeadBytes, offset), readFrame);
+  for (let next = decodeFrame(bytes, 0); next !== undefined; next = decodeFrame(bytes, next.end)) {
+    const { generation } = next;
+    const frame = generation === (end?.generation ?? generation) ? decodeDue(next.data, readFrame) : undefined;
     if (frame === undefined) break;
     frames.push(frame);
-    end = { generation, offset };
+    end = { generation, offset: next.end };
   }
   return end && { frames, end };
 }

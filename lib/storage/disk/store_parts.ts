@@ -31,6 +31,7 @@ import { VersionTrimmer } from "../versions/version_trimmer.ts";
 import { ChangeWriter, parseChange } from "./change_writer.ts";
 import { ifFound } from "../system/data_directory.ts";
 import { attempt, ifSpace } from "../system/disk_error.ts";
+import { SavedRingState } from "./saved_ring.ts";
 import { Trimming } from "./trimming.ts";
 
 /** Settings of a store on disk. */
@@ -77,6 +78,7 @@ export class StoreParts {
   readonly longLog: LongLog;
   readonly transactions: Transactions;
   readonly server: ServerTable;
+  readonly ring: SavedRingState;
   readonly records: RecordTable;
   /** The same records, if they are being converted from an old format. */
   readonly converted: ConvertedRecords | undefined;
@@ -121,6 +123,7 @@ export class StoreParts {
     this.transactions = new Transactions(database, log);
     this.server = new ServerTable(database);
     this.id = this.server.id();
+    this.ring = new SavedRingState(directory, this);
     this.changes = new ChangeWriter(this, parseChange(this.server.change()));
     this.converted = hasOldTables(database) ? new ConvertedRecords(database) : undefined;
     this.records = this.converted ?? new RecordTable(database);
@@ -211,8 +214,9 @@ export class StoreParts {
       quotaBytes: this.quota.bytesMax,
       keptBytes: () => this.shared.keptBytes,
       drop: (chosen) => {
-        this.trimmer.noteDropped(bytesOf(chosen));
-        return this.dropper.dropForSpace(chosen);
+        const hasDropped = this.dropper.dropForSpace(chosen);
+        if (hasDropped) this.trimmer.noteDropped(bytesOf(chosen));
+        return hasDropped;
       },
       now,
     });
@@ -260,6 +264,13 @@ export class StoreParts {
     return Math.max(0, free + gauge.bytes + attempt("check the free disk space", () => abandoned.knownBytes));
   }
 
+  /** See {@linkcode Store.mayResumeWrites}. */
+  get mayResumeWrites(): boolean {
+    const { changes, ring, space } = this;
+    if (changes.pending !== undefined && !changes.isStalled) return true;
+    return (ring.isPostponed || changes.isStalled) && !attempt("check the free disk space", () => space.isFull);
+  }
+
   /** Makes all commits durable before it returns. */
   syncNow(): void {
     const noteSynced = this.cleaner.beginSync();
@@ -277,7 +288,8 @@ export class StoreParts {
   }
 
   #removeLargeBody(sha256: string): void {
-    attempt("remove a body", () => {
+    // With copy-on-write, even this may need space. The next start removes the body then.
+    ifSpace("remove a body", () => {
       this.thumbnails.remove(sha256);
       if (this.large.remove(sha256)) this.space.noteRemoval();
       else if (this.large.dependentsOf(sha256).length > 0) this.compaction.note(sha256);

@@ -205,7 +205,7 @@ export class MemoryVersions extends Retention implements KeptVersions, StagingAr
 
   /** Drops a version, and notes that it is missing. */
   #lose(version: NumberedVersion, reason: RemovalReason): void {
-    this.missing.dropped.add(version.ended, reason === "time" ? undefined : version.record.name);
+    this.missing.noteDropped(version.ended, reason === "time" ? undefined : version.record.name);
     this.#drop(version, reason);
     const half = reason === "time" ? undefined : findHalfSave(version.record, this);
     if (half !== undefined) this.#drop(half, reason);
@@ -232,7 +232,7 @@ export class MemoryVersions extends Retention implements KeptVersions, StagingAr
   purge(name: string, mark: FileRecord): void {
     for (const version of [...this.of(name)]) {
       if (version.record.stamp >= purgedBefore(mark)) continue;
-      if (factOf(mark, "keepsContent")) this.missing.dropped.add(version.ended, name);
+      if (factOf(mark, "keepsContent")) this.missing.noteDropped(version.ended, name);
       this.#drop(version, "purge");
       this.dropContent(version.record);
     }

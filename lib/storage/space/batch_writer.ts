@@ -8,6 +8,7 @@ import type { MemberId } from "../../ring/membership/member.ts";
 import { stampOwner } from "../../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import type { BodyCleaner } from "../body.ts";
+import type { PendingRecords } from "../pending_records.ts";
 import { ifSpace } from "../system/disk_error.ts";
 import type { DiskSpace } from "./disk_space.ts";
 import type { RecordWriter, WriteOptions, Written } from "../database/record_writer.ts";
@@ -42,6 +43,7 @@ export interface BatchWriterParts {
   readonly cleaner: BodyCleaner;
   readonly trimmer: VersionTrimmer;
   readonly shared: SharedQuota;
+  readonly changes: { readonly pending: PendingRecords | undefined };
 }
 
 /** Writes the batches and the changes of one store. */
@@ -95,7 +97,7 @@ export class BatchWriter {
   }
 
   #writeHalves(batch: readonly RecordWrite[]): readonly WriteOutcome[] {
-    if (batch.length === 1) return batch.map(({ record }) => this.#refuse(record));
+    if (batch.length === 1) return batch.map(({ record }) => this.refuse(record));
     const middle = batch.length >> 1;
     return [...this.write(batch.slice(0, middle)), ...this.write(batch.slice(middle))];
   }
@@ -104,8 +106,10 @@ export class BatchWriter {
    * Refuses a write, unless its record is stored already. A catch-up writes such records again, and counts each refusal
    * as a missing file.
    */
-  #refuse(record: FileRecord): WriteOutcome {
-    return this.#parts.writer.isStored(record) ? { outcome: "superseded", previous: record } : { outcome: "full" };
+  refuse(record: FileRecord): WriteOutcome {
+    const { changes, writer } = this.#parts;
+    const isStored = changes.pending?.get(record.name)?.stamp === record.stamp || writer.isStored(record);
+    return isStored ? { outcome: "superseded", previous: record } : { outcome: "full" };
   }
 
   /** Whether the disk has space for the rows of a change. Only a change that brings content drops versions for them. */

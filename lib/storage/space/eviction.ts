@@ -74,7 +74,7 @@ export interface EvictionOptions {
   readonly quotaBytes: number;
   /** See `StoreSpace.keptBytes`. */
   readonly keptBytes: () => number;
-  /** Drops versions, and entries of the log that have no space, durably. Returns whether there was anything to drop. */
+  /** Drops versions, and entries of the log that have no space, durably. Returns whether it has dropped them all. */
   readonly drop: (chosen: readonly Droppable[]) => boolean;
   /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
@@ -308,8 +308,10 @@ export class Eviction {
     if (forPreview && needsLastCopies && abandoned.needs.evictPreview()) return true;
     const before = totals().versionBytes;
     const hasDropped = drop(chosen);
+    // Some of them may be gone even so.
+    if (!hasDropped && before !== totals().versionBytes) this.#census = undefined;
     const census = this.#census;
-    if (census === undefined || chosen.length === 0) return hasDropped;
+    if (census === undefined || chosen.length === 0 || !hasDropped) return hasDropped;
     this.#drops++;
     for (const group of groups) census[group].remove(new Set(chosen));
     census.versionBytes -= before - totals().versionBytes;

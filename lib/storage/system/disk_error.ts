@@ -72,6 +72,12 @@ export function isMisfit(error: unknown): boolean {
   return sqliteCode(error) === 1;
 }
 
+/** The answer to a request that has failed with a `StoreFullError`, if no better one is known. */
+export const fullDiskRefusal = {
+  status: 507,
+  error: "There is no room left on this server's disk: free some disk space",
+} as const;
+
 /** Creates the error for a full disk. */
 export function fullError(action: string, cause?: unknown): StoreFullError {
   return new StoreFullError(`Cannot ${action}: the disk is full`, { cause });

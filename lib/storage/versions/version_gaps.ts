@@ -79,19 +79,41 @@ export class MissingVersions {
   /** The gaps that the store had at its start, or after it last fetched versions. Another server may fill them. */
   unreceived: Gaps;
   /** The versions that it has dropped since its start. */
-  readonly dropped = new Gaps({ until: 0 });
+  #dropped = new Gaps({ until: 0 });
+  /** The same before the running transaction, if there is one. */
+  #committed: Gaps | undefined;
 
   constructor(unreceived: Gaps) {
     this.unreceived = unreceived;
   }
 
+  /** Notes that a version of one file, or all versions, were dropped up to a time. */
+  noteDropped(until: number, name?: string): void {
+    if (until <= this.#dropped.until(name)) return;
+    if (this.#dropped === this.#committed) this.#dropped = this.#dropped.plus(new Gaps({ until: 0 }));
+    this.#dropped.add(until, name);
+  }
+
+  /** Calls `transaction`. If it is rolled back, the versions that it has dropped are no gaps. */
+  during<Result>(transaction: () => Result): Result {
+    const committed = this.#committed = this.#dropped;
+    try {
+      return transaction();
+    } catch (error) {
+      this.#dropped = committed;
+      throw error;
+    } finally {
+      this.#committed = undefined;
+    }
+  }
+
   get all(): Gaps {
-    return this.unreceived.plus(this.dropped);
+    return this.unreceived.plus(this.#dropped);
   }
 
   /** See {@linkcode Gaps.completeFrom}. */
   get completeFrom(): number {
-    return Math.max(this.unreceived.completeFrom, this.dropped.completeFrom);
+    return Math.max(this.unreceived.completeFrom, this.#dropped.completeFrom);
   }
 
   /** Whether the latest gap of this one file ends at a time. */
@@ -101,6 +123,6 @@ export class MissingVersions {
 
   /** See {@linkcode Gaps.until}. */
   until(name?: string): number {
-    return Math.max(this.unreceived.until(name), this.dropped.until(name));
+    return Math.max(this.unreceived.until(name), this.#dropped.until(name));
   }
 }

@@ -16,7 +16,7 @@ Deno.test("a file keeps its first content when the empty one before it is droppe
     const [oldest, next] = records;
     if (oldest === undefined || next === undefined) throw new Error("No version is left");
     edges.noteDropping(oldest, "room");
-    missing.dropped.add(stampMillis(next.stamp), oldest.name);
+    missing.noteDropped(stampMillis(next.stamp), oldest.name);
     records.shift();
     return splitIntoFiles(versions.recordsOf()).some((file) => edges.hasFirstContent(file));
   };

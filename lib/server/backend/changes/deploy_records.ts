@@ -142,7 +142,7 @@ export class DeployRecords {
   /** A deploy expires with the versions that its successor has replaced. The oldest go first, so none becomes a head. */
   #deleteExpired(deploys: readonly DeployRecord[], { shows }: PlannedDeploy): readonly ListedFile[] {
     if (shows !== undefined) return [];
-    const from = Date.now() - this.#driver.read((store) => store.retention.keepMs);
+    const from = this.#driver.read((store) => store.retention.oldest);
     const expired = deploys.filter((_, index) => index > 0 && stampMillis(deploys[index - 1]?.stamp ?? "") < from);
     return expired.slice(-expiredMax).map(({ name }) => ({ name }));
   }
