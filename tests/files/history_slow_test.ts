@@ -31,7 +31,7 @@ class Past {
 
   constructor({ versions, ...options }: MemoryStoreOptions = {}) {
     const date = () => begin + this.#second * secondMs;
-    this.store = new MemoryStore(undefined, { ...options, versions: { ...versions, date, evenMs: 0 } });
+    this.store = new MemoryStore(undefined, { ...options, versions: { ...versions, date, now: date } });
     this.history = new History((read) => read(this.store));
   }
 

@@ -5,6 +5,7 @@ import { openDiskStore } from "../../lib/storage/disk/open_disk_store.ts";
 import { StoreOpenError } from "../../lib/storage/store.ts";
 import type { VersionOptions } from "../../lib/storage/versions/version_rules.ts";
 import { needs } from "../support/permission.ts";
+import { withEvenClock } from "./sample.ts";
 
 /** Defines a test that gets an empty directory. The directory is removed after the test. */
 export function testInDirectory(
@@ -47,7 +48,7 @@ export async function visit<Result>(
 async function openSoon(directory: string, versions: VersionOptions): Promise<DiskStore> {
   for (let triesLeft = 100;; triesLeft--) {
     try {
-      return openDiskStore(directory, { versions: { evenMs: 0, ...versions } });
+      return openDiskStore(directory, { versions: withEvenClock(versions) });
     } catch (error) {
       const isInUse = error instanceof StoreOpenError && error.message.includes("it is in use");
       if (!isInUse || triesLeft === 0) throw error;

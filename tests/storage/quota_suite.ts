@@ -105,7 +105,7 @@ function testSharedQuota(testWithStore: StoreTest): void {
     assertEquals(outcomes(store, [file("b", 20)]), ["stored"]);
     assertEquals([needed, other].map(({ record }) => store.hasBody(record.sha256)), [true, false]);
     assertEquals(outcomes(store, [{ record: recordOf("due", { body: bytesOf(80) }) }]), ["stored"]);
-  }, { ...hundredBytes, versions: { date: () => date, evenMs: 0 } });
+  }, { ...hundredBytes, versions: { date: () => date } });
 
   testWithStore("keeps far more than its quota for due records, and still has the reserve for a deploy", (store) => {
     const { due } = addUsers(store, { reserveBytes: 10 });

@@ -4,6 +4,12 @@ import type { FileRecord } from "../../lib/ring/file_record.ts";
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { Stamp } from "../../lib/ring/stamp.ts";
 import type { BodyReader, Store } from "../../lib/storage/store.ts";
+import type { VersionOptions } from "../../lib/storage/versions/version_rules.ts";
+
+/** Lets a store take the steps of a test's `date` for time in which it has run, unless the test has a second clock. */
+export function withEvenClock(versions: VersionOptions = {}): VersionOptions {
+  return { ...(versions.date && { now: versions.date }), ...versions };
+}
 
 /** The `n`th stamp, from 0. */
 export function stampAt(n: number): Stamp {

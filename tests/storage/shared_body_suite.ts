@@ -28,7 +28,7 @@ export function testSharedBodies(name: string, { open, ignore = false }: SuiteOp
   /** Plays steps on a new store, and checks after each that every record and version has its body. */
   async function play(steps: readonly Step[]): Promise<void> {
     const clock = { now: Date.UTC(2026, 0) };
-    using opened = open({ versions: { evenMs: 0, date: () => clock.now } });
+    using opened = open({ versions: { date: () => clock.now, now: () => clock.now } });
     for (const step of steps) {
       await playStep(step, { store: opened.store, clock });
       // The check would put the change in place.
@@ -57,7 +57,7 @@ export function testSharedBodies(name: string, { open, ignore = false }: SuiteOp
   /** Makes a change with one file, and checks that its body is stored when the change is in place. */
   async function playChange(change: (store: Store, now: number) => Promise<void>): Promise<void> {
     const now = Date.UTC(2026, 0);
-    using opened = open({ versions: { evenMs: 0, date: () => now } });
+    using opened = open({ versions: { date: () => now } });
     await change(opened.store, now);
     while (opened.store.applyChange());
     await opened.store.sync();

@@ -6,7 +6,6 @@ import { type FileRecord, inlineBytesMax, purgedFolder, stagingFolder } from "..
 import type { RecordWrite } from "../../lib/ring/step.ts";
 import type { EndedVersion, Store } from "../../lib/storage/store.ts";
 import { RecordTotals } from "../../lib/storage/store_rules.ts";
-import { evenMsDefault } from "../../lib/storage/versions/expiry_clock.ts";
 import { versionsMax } from "../../lib/storage/versions/version_rules.ts";
 import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
 import type { StoreTest } from "./store_suite.ts";
@@ -366,7 +365,7 @@ export function testVersions(testWithStore: StoreTest): void {
       assertEquals([nights, store.removals.lastCopies], [[3, 4, 5, 6, 7], undefined]);
     }, {
       ...protecting,
-      versions: { ...protecting.versions, date: () => date, now: () => date, evenMs: 0, keepMs: keepDays * dayMs },
+      versions: { ...protecting.versions, date: () => date, now: () => date, keepMs: keepDays * dayMs },
     });
   }
 
@@ -602,7 +601,7 @@ export function testVersions(testWithStore: StoreTest): void {
   }
 
   const clocks = { date: now, monotonic: 0 };
-  const twoClocks = { date: () => clocks.date, now: () => clocks.monotonic, evenMs: evenMsDefault };
+  const twoClocks = { date: () => clocks.date, now: () => clocks.monotonic };
 
   testWithStore(
     "keeps versions while the clock is wrong for a while, and drops them when time has passed",
@@ -649,7 +648,7 @@ export function testVersions(testWithStore: StoreTest): void {
     assertEquals(store.versions({ limit: 9 }), []);
     assertEquals(store.hasBody(first.record.sha256), false);
     assertEquals(store.retention.oldest, now);
-  }, { versions: { keepMs: 0, date: () => now, evenMs: evenMsDefault } });
+  }, { versions: { keepMs: 0, date: () => now } });
 
   testWithStore("stores the field `more`, but leaves it out of the digests, as older servers drop it", (store) => {
     store.keepVersions([], { until: now });

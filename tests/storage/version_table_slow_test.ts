@@ -148,7 +148,7 @@ testInDirectory("DiskStore keeps versions that are about to be restored, even on
 
 testInDirectory("DiskStore lets no version expire that is about to be restored", async (directory) => {
   let date = now;
-  const store = openDiskStore(directory, { versions: { date: () => date, evenMs: 0, keepMs: 1000 } });
+  const store = openDiskStore(directory, { versions: { date: () => date, now: () => date, keepMs: 1000 } });
   try {
     const old = bytesOf(100, 1);
     store.write([inline("a", { stamp: now, body: old }), tombstone("a", now + 1)]);

@@ -33,10 +33,10 @@ export function refuseSmallFiles(files: Pick<NewBody, "size" | "following">, dri
  * `isCause` if the copies are known to have caused it.
  */
 export function describeProtection(driver: StoreReader, { isCause = false } = {}): string | undefined {
-  const { places, ms, lastsMs, hasQuota } = driver.read(({ protection }) => {
-    const { places, ms, lastsMs, hasQuota } = protection;
+  const { places, ms, hasQuota } = driver.read(({ protection }) => {
+    const { places, ms, hasQuota } = protection;
     if (places.length > 0 || isCause) protection.refusedAt = Date.now();
-    return { places, ms, lastsMs, hasQuota };
+    return { places, ms, hasQuota };
   });
   if (places.length === 0 && !isCause) return undefined;
   const enlarge = `give it more disk space (${hasQuota ? "--max-bytes, or a larger disk" : "a larger disk"})`;
@@ -57,8 +57,9 @@ export function describeProtection(driver: StoreReader, { isCause = false } = {}
       `Its owner can ${enlarge}, or see \`ring status\``;
   }
   const { place, areDeleted, bytes, lastEnded } = largest;
+  const until = driver.read(({ protection }) => protection.endFor(lastEnded));
   return `This server has no room left. It protects ${sizeText(bytes)} of ${areDeleted ? "deleted" : "overwritten"} ` +
-    `files in ${quotePath(place)} until ${utcText(lastEnded + lastsMs)}, so that they can be restored. To free that ` +
+    `files in ${quotePath(place)} until ${utcText(until)}, so that they can be restored. To free that ` +
     `space now, and lose them: \`ring purge ${quoteFolder(place)} ${
       areDeleted ? "--deleted" : "--older"
     }\`. Or ${enlarge}`;

@@ -122,9 +122,9 @@ export class StagedFiles implements StagingArea {
     );
   }
 
-  /** Up to `limit` staged files that have expired before `time`, in milliseconds since 1970. */
-  expired({ limit, time }: { readonly limit: number; readonly time: number }): StoredVersion[] {
-    return this.#rows.between({ from: firstStagedSortKey, to: firstStagedSortKey + time, limit });
+  /** Up to `limit` staged files that were staged before a date, in milliseconds since 1970. */
+  expired({ limit, before }: { readonly limit: number; readonly before: number }): StoredVersion[] {
+    return this.#rows.between({ from: firstStagedSortKey, to: firstStagedSortKey + before + stagedMs, limit });
   }
 
   /** The staged files with a body. */

@@ -1,5 +1,6 @@
 /** Puts a store on disk together: creates its parts, and connects them. `../DESIGN.md` explains how they work. */
 import type { DatabaseSync } from "node:sqlite";
+import { lastDateOf } from "../../conversions/last_date.ts";
 import { ConvertedRecords, hasOldTables } from "../../conversions/store_formats.ts";
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
@@ -23,15 +24,16 @@ import { Eviction } from "../space/eviction.ts";
 import { SharedQuota } from "../space/shared_quota.ts";
 import { type Store, StoreFailedError } from "../store.ts";
 import { Quota, type QuotaOptions } from "../store_rules.ts";
+import { clockFileBytes } from "../versions/expiry_clock.ts";
 import { Protection } from "../versions/protection.ts";
 import { bytesOf } from "../versions/version_choice.ts";
 import { VersionGauge } from "../versions/version_gauge.ts";
 import { logSpace, type VersionOptions } from "../versions/version_rules.ts";
 import { VersionTrimmer } from "../versions/version_trimmer.ts";
 import { ChangeWriter, parseChange } from "./change_writer.ts";
-import { ifFound } from "../system/data_directory.ts";
 import { attempt, ifSpace } from "../system/disk_error.ts";
 import { SavedRingState } from "./saved_ring.ts";
+import { SetAsideFiles, SetAsideText } from "./set_aside.ts";
 import { Trimming } from "./trimming.ts";
 
 /** Settings of a store on disk. */
@@ -132,12 +134,16 @@ export class StoreParts {
       ...options.versions,
       records: this.records,
       spaceOfLog: (logBytes) => logSpace(this.eviction.measure(), logBytes + this.versionBytes),
-      jumpFile: {
-        read: () => ifFound(() => Deno.readTextFileSync(`${directory}/clock`)) ?? "",
-        write: (text) => ifSpace("note a jump of the clock", () => Deno.writeTextFileSync(`${directory}/clock`, text)),
+      clockPast: {
+        file: new SetAsideText(new SetAsideFiles(directory, "the date"), {
+          name: "ring.clock",
+          halfBytes: clockFileBytes,
+        }),
+        seen: lastDateOf(this.records.totals(), options.versions),
       },
       bodies,
     });
+    opened.defer(() => this.versions.expiry.save());
     this.dormant = new DormantTable(database);
     this.writer = new RecordWriter({
       transactions: this.transactions,

@@ -139,7 +139,7 @@ export class MemoryVersions extends Retention implements KeptVersions, StagingAr
     const known = this.#staged.get(write.name)?.record;
     const record = known === undefined ? write : withCommandOf(write, known);
     this.#staged.delete(record.name);
-    this.#staged.set(record.name, { record, until: this.date + stagedMs });
+    this.#staged.set(record.name, { record, until: this.expiry.begin() + stagedMs });
     this.#stagedBodies.add(record);
   }
 
@@ -173,7 +173,7 @@ export class MemoryVersions extends Retention implements KeptVersions, StagingAr
   /** Drops the versions and staged files that are too old. */
   expire(): void {
     for (const [name, { record, until }] of this.#staged) {
-      if (until > this.expiry.time) break;
+      if (until - stagedMs > this.expiry.dateAgo(stagedMs)) break;
       if (!this.needs.isDue(record.sha256)) this.#dropStaged(name);
     }
     for (;;) {

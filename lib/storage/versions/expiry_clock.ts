@@ -1,89 +1,154 @@
 /**
- * The time by which versions and staged files expire.
+ * The age of versions and staged files.
  *
- * A machine may start with a wrong clock, or get a wrong time, until somebody or something corrects it.
+ * A store can measure only the time for which it runs. If the date has advanced by more, it was stopped or suspended, or
+ * a clock is wrong, and it cannot tell which. So it records the last date that it has seen, and each such **jump**. An
+ * age is the time since a date, with three exceptions:
  *
- * 1. This time stands still after a start, and after the clock was set, until the clock has run evenly for an hour. If
- *    the server was really off for 40 days, old versions expire that much later.
- * 2. If the clock jumps ahead by a day or more, it may have been behind: then the versions from before are younger than
- *    their dates. So this time leaves out the jump for as long as versions are kept.
+ * 1. The longest jump since then does not count. So one wrong clock makes nothing older than it is.
+ * 2. Any other jump counts for at most two weeks. So versions also expire on a laptop that is rarely on.
+ * 3. A jump of more than three months does not count at all: a clock may be wrong by other years at each start.
+ *
+ * If the clock is set back, the jumps beyond its new date are taken back.
  */
-import { keepMsDefault, type VersionOptions } from "./version_rules.ts";
+import { ignoring } from "../../runtime/errors.ts";
+import type { VersionOptions } from "./version_rules.ts";
 
-/** How long a clock must run evenly by default until versions expire by it, in milliseconds. */
-export const evenMsDefault = 60 * 60 * 1000;
+const hourMs = 60 * 60 * 1000;
 
-/** A clock was set if it differs by more than this from a monotonic one, in milliseconds. */
-const setMsMin = 60 * 1000;
+/** The shortest jump, in milliseconds. */
+const jumpMsMin = 60 * 1000;
 
-/** The shortest jump that is left out, in milliseconds. A laptop's sleep looks like a jump, too. */
-const jumpMsMin = 24 * 60 * 60 * 1000;
+/** The most time for which a jump counts, and the longest jump that counts; in milliseconds. */
+const countedMsMax = 14 * 24 * hourMs;
+const countedJumpMsMax = 90 * 24 * hourMs;
 
-/** The times that a clock has shown before and after it jumped ahead, in milliseconds since 1970. */
+/** How many jumps are recorded. Beyond that, the shortest one counts as running time. */
+const jumpsMax = 64;
+
+/** How often the last date is saved, in milliseconds. After a crash, the time since then is part of a jump. */
+const saveMs = hourMs;
+
+/** The space for the record, in bytes. */
+export const clockFileBytes = 4096;
+
+/** The dates before and after a jump ahead, in milliseconds since 1970. */
 type Jump = readonly [from: number, to: number];
 
-/** A file that keeps the jumps for the next start. */
-export interface JumpFile {
-  read(): string;
+/** The record of a clock. */
+interface Timeline {
+  /** The last date that it has shown. */
+  readonly seen: number;
+  /** The newest is first. */
+  readonly jumps: readonly Jump[];
+}
+
+/** Keeps the record for the next start. */
+export interface ClockFile {
+  readonly text: string | undefined;
   write(text: string): void;
 }
 
-/** The expiry clock of one store. */
+/** The past of a store on disk. */
+export interface ClockPast {
+  readonly file: ClockFile;
+  /** The last date at which the store is known to have run, if the file has none; absent for a new store. */
+  readonly seen?: number | undefined;
+}
+
+/** The expiry clock of one store. All dates are in milliseconds since 1970. */
 export class ExpiryClock {
   readonly #date: () => number;
   readonly #now: () => number;
-  readonly #evenMs: number;
-  readonly #keepMs: number;
-  readonly #file: JumpFile | undefined;
-  /** The delta between the two clocks. */
-  #offset: number;
-  /** When the clock began to run evenly, by the monotonic clock. */
-  #evenSince: number;
+  readonly #file: ClockFile | undefined;
+  #seen: number;
   #jumps: readonly Jump[];
-  #time = 0;
+  /** When `#seen` was read, and when it was last saved, by the monotonic clock. */
+  #seenAt: number;
+  #savedAt = -Infinity;
+  /** The record before the clock was set back, until something gets its date from the clock. */
+  #beforeSetBack: Timeline | undefined;
 
-  constructor(options: VersionOptions, file?: JumpFile) {
-    const { date = Date.now, now = () => performance.now() } = options;
-    [this.#date, this.#now] = [date, now];
-    this.#evenMs = options.evenMs ?? evenMsDefault;
-    this.#keepMs = options.keepMs ?? keepMsDefault;
-    this.#evenSince = now();
-    this.#offset = date() - this.#evenSince;
-    this.#file = file;
-    this.#jumps = decodeJumps(file?.read() ?? "");
+  constructor({ date = Date.now, now = () => performance.now() }: VersionOptions, past?: ClockPast) {
+    [this.#date, this.#now, this.#file] = [date, now, past?.file];
+    const { seen, jumps } = decodeTimeline(past?.file.text) ?? { seen: past?.seen ?? date(), jumps: [] };
+    [this.#seen, this.#jumps, this.#seenAt] = [seen, jumps, now()];
+    this.#read();
   }
 
-  /** Milliseconds since 1970; 0 until the clock has run evenly for the first time. */
-  get time(): number {
-    const [date, now] = [this.#date(), this.#now()];
-    const shiftMs = Math.round(date - now - this.#offset);
-    if (Math.abs(shiftMs) > setMsMin) [this.#offset, this.#evenSince] = [date - now, now];
-    if (shiftMs >= jumpMsMin && this.#evenMs > 0) this.#noteJump([date - shiftMs, date]);
-    if (now - this.#evenSince >= this.#evenMs) {
-      this.#time = this.#jumpsAt(date).reduce((time, [from, to]) => time - (to - from), date);
+  /** Returns the date for something that begins to age now. */
+  begin(): number {
+    const date = this.#read();
+    this.#beforeSetBack = undefined;
+    return date;
+  }
+
+  /** The latest date that has an age of so many milliseconds. */
+  dateAgo(ageMs: number): number {
+    for (const { from, to, age } of this.#runs()) if (ageMs - age <= to - from) return to - Math.max(0, ageMs - age);
+    return -Infinity;
+  }
+
+  /** When a date will have an age of so many milliseconds, if the store keeps running. */
+  dateWithAge(date: number, ageMs: number): number {
+    const run = [...this.#runs()].findLast(({ to }) => date <= to);
+    if (run === undefined) return date + ageMs;
+    // A date within a jump has the age of its end.
+    return this.#seen + ageMs - (run.age + run.to - Math.max(date, run.from));
+  }
+
+  /** Saves the last date. Call this when the store is closed. */
+  save(): void {
+    this.#savedAt = -Infinity;
+    this.#read();
+  }
+
+  /** The times between the jumps, the newest first, each with the age of its end. */
+  *#runs(): Generator<{ readonly from: number; readonly to: number; readonly age: number }> {
+    let [to, age, longest] = [this.#read(), 0, 0];
+    for (const [before, from] of this.#jumps) {
+      yield { from, to, age };
+      const counted = from - before > countedJumpMsMax ? 0 : Math.min(from - before, countedMsMax);
+      age += to - from + Math.min(counted, longest);
+      [to, longest] = [before, Math.max(counted, longest)];
     }
-    return Math.min(this.#time, date);
+    yield { from: -Infinity, to, age };
   }
 
-  /** Versions that ended up to this time are too old, in milliseconds since 1970. */
-  get oldest(): number {
-    // If none are kept, this does not depend on the clock.
-    return this.#keepMs === 0 ? this.#date() : this.time - this.#keepMs;
+  /** Reads the date, and records it. */
+  #read(): number {
+    const [date, now] = [this.#date(), this.#now()];
+    const expected = Math.round(this.#seen + now - this.#seenAt);
+    const isSet = Math.abs(date - expected) > jumpMsMin;
+    if (isSet) this.#handleSet({ from: expected, to: date });
+    [this.#seen, this.#seenAt] = [date, now];
+    if (isSet || now - this.#savedAt >= saveMs) {
+      this.#savedAt = now;
+      this.#file?.write(JSON.stringify({ seen: date, jumps: this.#jumps } satisfies Timeline));
+    }
+    return date;
   }
 
-  /** The jumps that count at a time. A jump that was taken back lies in the future. */
-  #jumpsAt(date: number): readonly Jump[] {
-    return this.#jumps.filter(([, to]) => to - jumpMsMin < date && date < to + this.#keepMs);
-  }
-
-  #noteJump(jump: Jump): void {
-    const [from] = jump;
-    this.#jumps = [...this.#jumpsAt(from), jump];
-    this.#file?.write(this.#jumps.map((one) => `${one.join(" ")}\n`).join(""));
+  #handleSet({ from, to }: { readonly from: number; readonly to: number }): void {
+    const earlier = this.#beforeSetBack;
+    if (to < from) {
+      this.#beforeSetBack ??= { seen: from, jumps: this.#jumps };
+      this.#jumps = this.#jumps.filter(([start]) => start < to).map(([start, end]) => [start, Math.min(end, to)]);
+    } else if (earlier !== undefined && earlier.seen <= to) {
+      // A machine without a battery starts in the past each time. Its versions would never get older.
+      this.#beforeSetBack = undefined;
+      this.#jumps = withJump(earlier.jumps, [earlier.seen, to]);
+    } else this.#jumps = withJump(this.#jumps, [from, to]);
   }
 }
 
-/** Reads the whole lines of a {@linkcode JumpFile}. */
-function decodeJumps(text: string): readonly Jump[] {
-  return [...text.matchAll(/^(\d+) (\d+)\n/gm)].map(([, from, to]) => [Number(from), Number(to)]);
+function withJump(older: readonly Jump[], jump: Jump): readonly Jump[] {
+  if (older.length < jumpsMax) return [jump, ...older];
+  const lengths = older.map(([from, to]) => to - from);
+  return [jump, ...older.toSpliced(lengths.lastIndexOf(Math.min(...lengths)), 1)];
+}
+
+/** The file has a checksum, so its text is one that {@linkcode ExpiryClock} has written. */
+function decodeTimeline(text = ""): Timeline | undefined {
+  return ignoring([SyntaxError], () => JSON.parse(text));
 }

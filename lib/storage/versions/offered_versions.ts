@@ -3,6 +3,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { SortedNames } from "../sorted_list.ts";
 import type { EndedVersion, Store } from "../store.ts";
+import { ExpiryClock } from "./expiry_clock.ts";
 import { bytesOf, chooseVersions, type KeptVersions, takeCensus } from "./version_choice.ts";
 import { compareStamps } from "./version_rules.ts";
 
@@ -45,7 +46,7 @@ export class OfferedVersions {
     const names = new SortedNames([...this.#byName.keys()]);
     const versionsOf = (name: string) => this.#byName.get(name) ?? [];
     return {
-      date: Date.now(),
+      expiry: new ExpiryClock({}),
       keepAtLeastMs: store.protection.ms,
       // Leaving out a version loses nothing: the other server keeps it.
       lastCopies: undefined,

@@ -70,6 +70,11 @@ export class Protection {
     return Math.min(this.#options.keepMs, this.lastCopies === undefined ? this.ms : lastCopyMs);
   }
 
+  /** When the protection of a copy ends, if the server keeps running. Both dates are in milliseconds since 1970. */
+  endFor(ended: number): number {
+    return this.#options.kept.expiry.dateWithAge(ended, this.lastsMs);
+  }
+
   /** About how many bytes the protected copies take. */
   get bytes(): number {
     return this.lastsMs === 0 ? 0 : this.#options.gauge.protectedBytes;

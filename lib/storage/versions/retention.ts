@@ -1,6 +1,6 @@
 /** How long a store keeps its versions, and which ones it lacks. The versions on disk and in memory extend this. */
 import type { EndedVersion } from "../store.ts";
-import { ExpiryClock, type JumpFile } from "./expiry_clock.ts";
+import { type ClockPast, ExpiryClock } from "./expiry_clock.ts";
 import type { LastCopies } from "./last_copies.ts";
 import { Gaps, MissingVersions } from "./version_gaps.ts";
 import { keepMsDefault, type VersionOptions } from "./version_rules.ts";
@@ -17,17 +17,17 @@ export class Retention {
   readonly keepMs: number;
   readonly keepAtLeastMs: number;
   readonly lastCopies: LastCopies | undefined;
-  protected readonly expiry: ExpiryClock;
+  readonly expiry: ExpiryClock;
   protected readonly missing: MissingVersions;
   readonly #date: () => number;
 
   /** `gaps` are those that the store has at its start. */
-  constructor(options: VersionOptions & { readonly jumpFile?: JumpFile }, gaps: Gaps) {
+  constructor(options: VersionOptions & { readonly clockPast?: ClockPast }, gaps: Gaps) {
     this.keepMs = options.keepMs ?? keepMsDefault;
     this.keepAtLeastMs = options.keepAtLeastMs ?? 0;
     this.lastCopies = options.lastCopies;
     this.#date = options.date ?? Date.now;
-    this.expiry = new ExpiryClock(options, options.jumpFile);
+    this.expiry = new ExpiryClock(options, options.clockPast);
     this.missing = new MissingVersions(gaps);
   }
 
@@ -42,7 +42,12 @@ export class Retention {
 
   /** Versions that ended up to this date are too old to be kept. */
   get oldest(): number {
-    return this.expiry.oldest;
+    return this.expiry.dateAgo(this.keepMs);
+  }
+
+  /** When a version with this end will be too old, if the store keeps running. */
+  keptUntil(ended: number): number {
+    return this.expiry.dateWithAge(ended, this.keepMs);
   }
 
   /** The versions that the store may lack. */
@@ -60,7 +65,7 @@ export class Retention {
    * the clock of the newer record was behind. So every version is kept for the whole time.
    */
   received(version: EndedVersion): EndedVersion {
-    const { date } = this;
+    const date = this.expiry.begin();
     return date - version.ended > lateMsMin ? { ...version, ended: Math.floor(date) } : version;
   }
 }

@@ -27,6 +27,7 @@ import type { EndedVersion, NewBody } from "../store.ts";
 import { keptBody } from "../store_rules.ts";
 import { hasVisitors } from "../../runtime/turn.ts";
 import { type DroppedCopy, folderOf } from "./dropped_files.ts";
+import type { ExpiryClock } from "./expiry_clock.ts";
 import type { GapEdges } from "./gap_edges.ts";
 import { isExempt, type LastCopies, lastCopyMs, originalMsMin, supersededBytes } from "./last_copies.ts";
 import { firstContentOf, type NamedFile, type ReadRecords, splitIntoFiles, withCurrent } from "./named_files.ts";
@@ -58,8 +59,7 @@ export interface BodyUse {
 
 /** The versions of one store. */
 export interface KeptVersions {
-  /** Milliseconds since 1970. */
-  readonly date: number;
+  readonly expiry: Pick<ExpiryClock, "dateAgo" | "dateWithAge">;
   /** See `VersionOptions.keepAtLeastMs`. */
   readonly keepAtLeastMs: number;
   /** See `VersionOptions.lastCopies`. */
@@ -160,7 +160,8 @@ export function* takeCensus(kept: KeptVersions, options: CensusOptions): Generat
     protected: { count: 0, bytes: 0, deletedBytes: 0, firstEnded: Infinity },
     protectedPlaces: new Map(),
   };
-  const times = { kept, date: kept.date, protectedFrom: protectedFromIn(kept) };
+  const recentFrom = kept.expiry.dateAgo(Math.max(lastCopyMs, kept.keepAtLeastMs));
+  const times = { kept, recentFrom, protectedFrom: protectedFromIn(kept) };
   const rank = (one: Counted) => addTo(census, one.hasBody ? withMissedWrite(one, kept) : one, times);
   /** The bodies of several versions. The version that has the best reason to stay decides. */
   const shared = new Map<string, { readonly use: BodyUse; best?: Counted }>();
@@ -205,20 +206,19 @@ function withMissedWrite(body: Counted, kept: KeptVersions): Counted {
 }
 
 /** The time after which a copy must have ended to be protected, in milliseconds since 1970. */
-function protectedFromIn({ date, keepAtLeastMs, lastCopies }: KeptVersions): number {
-  if (keepAtLeastMs > 0) return date - keepAtLeastMs;
-  return lastCopies === undefined ? Infinity : Math.max(date - lastCopyMs, lastCopies.keptElsewhereUntil);
+function protectedFromIn({ expiry, keepAtLeastMs, lastCopies }: KeptVersions): number {
+  if (keepAtLeastMs > 0) return expiry.dateAgo(keepAtLeastMs);
+  return lastCopies === undefined ? Infinity : Math.max(expiry.dateAgo(lastCopyMs), lastCopies.keptElsewhereUntil);
 }
 
 /** Adds a body or a row to its group. */
 function addTo(
   census: Census,
   one: Counted,
-  { kept, date, protectedFrom }: { kept: KeptVersions; date: number; protectedFrom: number },
+  { kept, recentFrom, protectedFrom }: { kept: KeptVersions; recentFrom: number; protectedFrom: number },
 ): void {
   const { name, next = {}, hasBody, bytes, isDeleted } = one;
   const { keepAtLeastMs } = kept;
-  const recentFrom = date - Math.max(lastCopyMs, keepAtLeastMs);
   const group = groupOf(one, { isRecent: one.removedAt > recentFrom });
   const isLast = group === "originals" || group === "lastCopies";
   // The owner has rejected what a restore or an undo has replaced.
@@ -266,7 +266,7 @@ export function takeCensusNow(kept: KeptVersions, options: CensusOptions): Censu
 
 /** All versions, each with only the bytes of its row. `undefined` marks the end of a step. */
 function* versionsOf(kept: KeptVersions, replaced: CensusOptions["replaced"]): Generator<Counted | undefined> {
-  const protectedFrom = kept.keepAtLeastMs === 0 ? Infinity : kept.date - kept.keepAtLeastMs;
+  const protectedFrom = kept.keepAtLeastMs === 0 ? Infinity : kept.expiry.dateAgo(kept.keepAtLeastMs);
   for (let after = "";; yield undefined) {
     // The first step is always whole, so that a small store has its result at once.
     const limit = after !== "" && hasVisitors() ? Math.ceil(censusStep / 4) : censusStep;

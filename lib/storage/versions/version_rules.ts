@@ -92,8 +92,6 @@ export interface VersionOptions {
   readonly date?: () => number;
   /** A monotonic clock, in milliseconds: that of the store if absent. */
   readonly now?: () => number;
-  /** See `expiry_clock.ts`: an hour if absent. Tests set 0 to let versions expire at once. */
-  readonly evenMs?: number;
   /** Replaces {@linkcode logSpace}. Only tests set it. */
   readonly logSpace?: LogSize;
 }

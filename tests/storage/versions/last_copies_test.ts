@@ -19,7 +19,7 @@ class SmallStore {
   readonly lastCopies = new LastCopies();
   readonly store = new MemoryStore("a".repeat(32), {
     bytesMax: 3.5 * fileBytes,
-    versions: { lastCopies: this.lastCopies, date: () => this.date, keepMs: 365 * dayMs },
+    versions: { lastCopies: this.lastCopies, date: () => this.date, now: () => this.date, keepMs: 365 * dayMs },
   });
 
   put(name: string, { what = "put it" } = {}): boolean {
@@ -85,7 +85,7 @@ Deno.test("an older version stays for the write of another name, unless a deploy
 testInDirectory("--keep-at-least refuses no dump that has rotated since before the flag", (directory) => {
   let date = Date.now();
   for (const keepAtLeastMs of [0, 7 * dayMs]) {
-    const versions = { keepAtLeastMs, date: () => date, now: () => date, evenMs: 0 };
+    const versions = { keepAtLeastMs, date: () => date, now: () => date };
     const store = openDiskStore(directory, { versions, quota: { bytesMax: 100_000 } });
     using _ = { [Symbol.dispose]: () => store.close() };
     for (let night = 0; night < 10; night++) {

@@ -1,5 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { systemClock } from "../../../lib/runtime/clock.ts";
+import { ExpiryClock } from "../../../lib/storage/versions/expiry_clock.ts";
 import type { KeptVersions } from "../../../lib/storage/versions/version_choice.ts";
 import { VersionGauge } from "../../../lib/storage/versions/version_gauge.ts";
 import { replaceMethod } from "../../server/double.ts";
@@ -27,7 +28,7 @@ for (const { name, keepAtLeastMs, restMs } of cases) {
     using _ = replaceMethod(systemClock, "sleep", () => (ms) => Promise.resolve(void rests.push(ms)));
     const kept: KeptVersions = {
       lastCopies: undefined,
-      date: 2,
+      expiry: new ExpiryClock({ date: () => 2 }),
       keepAtLeastMs,
       page({ after, limit }) {
         now += stepMs;
