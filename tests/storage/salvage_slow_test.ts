@@ -20,7 +20,8 @@ const pageRowsMax = 90;
 
 /** Creates a store whose database trees have several levels. Its last writes are still in the log. */
 async function make(directory: string): Promise<DiskStore> {
-  const store = openDiskStore(directory);
+  // The stamps are from 1970, and stay in the log of changes.
+  const store = openDiskStore(directory, { versions: { keepMs: Date.now() } });
   const members = [store.id, "b".repeat(32)].map((id, i): Member => ({
     id,
     incarnation: 5,

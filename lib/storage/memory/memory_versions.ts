@@ -69,7 +69,7 @@ export class MemoryVersions extends Retention implements KeptVersions, StagingAr
 
   /** See {@linkcode Store.versionsFrom}. */
   get from(): number {
-    return Math.max(this.missing.completeFrom, this.oldest);
+    return Math.max(this.missing.completeFrom, this.unknownUntil);
   }
 
   /** Sets the gaps that are left after a fetch from other servers. */

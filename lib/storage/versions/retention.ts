@@ -18,6 +18,12 @@ export class Retention {
   readonly keepAtLeastMs: number;
   readonly lastCopies: LastCopies | undefined;
   readonly expiry: ExpiryClock;
+  /**
+   * Any version that ended up to this date may be missing, until another server has sent those of an absence; 0 if none
+   * is awaited. The server sets and saves it (`lib/server/repair/missed_versions.ts`). It is kept apart from the other
+   * gaps, so that these are still known when it ends.
+   */
+  absentUntil = 0;
   protected readonly missing: MissingVersions;
   readonly #date: () => number;
 
@@ -52,12 +58,22 @@ export class Retention {
 
   /** The versions that the store may lack. */
   get gaps(): Gaps {
+    return this.settledGaps.plus(new Gaps({ until: this.absentUntil }));
+  }
+
+  /** The same without {@linkcode absentUntil}. */
+  get settledGaps(): Gaps {
     return this.missing.all.plus(new Gaps({ until: this.oldest }));
+  }
+
+  /** Any version that ended up to this date may be missing, whatever gaps are recorded. */
+  get unknownUntil(): number {
+    return Math.max(this.oldest, this.absentUntil);
   }
 
   /** Whether the store may lack a version of a file that ended at this date. */
   mayLack(ended: number, name: string): boolean {
-    return ended <= this.oldest || ended <= this.missing.until(name);
+    return ended <= this.unknownUntil || ended <= this.missing.until(name);
   }
 
   /**
