@@ -13,6 +13,8 @@
  * 3. Another program may take all that was freed. So a small second file, `reserve.spare`, is released only for the
  *    moment of a write that has no other space, and for a start. Until the spare is whole again, the log keeps the
  *    space that it has got, and later writes use that again.
+ * 4. That program may take the spare, too. Then no transaction fits until the spare can be written again, and
+ *    `withReserve` throws. Each of its callers has a way to go on without its write (`../DESIGN.md`).
  *
  * The log of the database is on the same disk. When the log is copied into the database file, that file grows, and the
  * reserve must have space for this. So the growth is limited: the log is copied early, and transactions are small.
@@ -26,7 +28,7 @@ import fs from "node:fs";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { isGranted } from "../../runtime/permissions.ts";
 import { ifFound, syncDirectory } from "../system/data_directory.ts";
-import { attempt, ifSpace, isTooManyOpenFiles } from "../system/disk_error.ts";
+import { fullError, ifSpace, isTooManyOpenFiles } from "../system/disk_error.ts";
 import { logBytesMax, pageBytes } from "../database/schema.ts";
 import type { WriteAheadLog } from "../database/write_ahead_log.ts";
 
@@ -96,6 +98,8 @@ export interface DiskSpaceOptions {
 
 /** The space on the disk of one store. */
 export class DiskSpace {
+  /** Whether a write has failed even with the spare, which has not been whole since. Then no eviction can make space. */
+  isExhausted = false;
   readonly directory: string;
   readonly #now: () => number;
   readonly #database: DatabaseSync;
@@ -261,6 +265,7 @@ export class DiskSpace {
 
   /**
    * Runs a write that must not fail. If the disk is full, it uses the space of the reserve, and then that of the spare.
+   * @throws {StoreFullError} If other programs have taken both.
    */
   withReserve<Result>(action: string, write: () => Result): Result {
     const tryWrite = () => ifSpace(action, () => ({ result: write() }));
@@ -272,7 +277,10 @@ export class DiskSpace {
         if (done !== undefined) return done.result;
       }
       ifSpace("release the reserve", () => removeFiles(this.directory, [spareName]));
-      return attempt(action, write);
+      const last = tryWrite();
+      if (last !== undefined) return last.result;
+      this.isExhausted = true;
+      throw fullError(action);
     } finally {
       this.#keepSpare();
     }
@@ -314,7 +322,7 @@ export class DiskSpace {
     if (isWhole(path, spareBytes)) return;
     // Extends a short spare, so that no other program gets its space. Rewrites a sparse file.
     const fill = ifFound(() => Deno.statSync(path))?.size === spareBytes ? writeRandom : resizeRandom;
-    ifSpace("keep space in reserve", () => fill(path, spareBytes));
+    if (ifSpace("keep space in reserve", () => fill(path, spareBytes))) this.isExhausted = false;
   }
 
   /** Copies a log that has outgrown the reserve. Returns `false` if the database file cannot grow by that much. */

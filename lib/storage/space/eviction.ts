@@ -121,7 +121,8 @@ export class Eviction {
 
   /** Whether the disk refuses even a small file, whatever is dropped for it. */
   get isFull(): boolean {
-    return this.#options.space.isFull && !this.canHold({ size: 0 });
+    const { space } = this.#options;
+    return space.isFull && (space.isExhausted || !this.canHold({ size: 0 }));
   }
 
   /** A census that is about current. This may read all versions. */
