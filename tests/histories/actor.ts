@@ -52,6 +52,12 @@ export interface Result {
   /** The listed versions that do not come back, and the gaps that another version fills. */
   readonly wrongVersions?: readonly string[];
   readonly wrongRotation?: readonly string[];
+  /** The servers that a full disk has stopped, that served another deploy meanwhile, or that did not recover. */
+  readonly fullDiskFaults?: readonly string[];
+  /** The versions that a wrong clock has removed, and those that do not expire. */
+  readonly wrongAges?: readonly string[];
+  /** The rollbacks and previews that a server refuses, although it can have their versions. */
+  readonly needlessGaps?: readonly string[];
   /** The visitors who got a wrong answer, or whose server has asked the others. */
   readonly unserved?: readonly string[];
   /** The files of a new ring that a deploy has opened, and the harmless deploys that were refused. */

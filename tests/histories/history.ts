@@ -117,6 +117,10 @@ export async function playDeploys({ seed }: Seeded): Promise<Played> {
     await history.play({ id: 3, do: "splitDeploys", ...splitDeploys.choose(dice) }, "none");
   }
   if (history.holds) await history.play({ id: 4, do: "rollbacks", ...rollbacks.choose(dice) }, "none");
+  if (history.holds) {
+    const name = dice.pick(["takenDisk", "takenDisk", "killedCatchUp", "wrongClock"]);
+    await history.play({ id: 5, do: name, ...kinds.get(name)?.choose(dice) }, "none");
+  }
   return history.played;
 }
 

@@ -86,6 +86,15 @@ export const rules = {
   /** Each listed version comes back, and none takes the place of a dropped one (`listed_versions.ts`). */
   listed: ({ result }: Evidence) => result.wrongVersions ?? [],
 
+  /** A server keeps running on a disk without a free byte, serves the last deploy, and recovers by itself. */
+  fullDisk: ({ result }: Evidence) => result.fullDiskFaults ?? [],
+
+  /** A wrong clock at the start removes no version, and versions expire at a server that is mostly off. */
+  ages: ({ result }: Evidence) => result.wrongAges ?? [],
+
+  /** A server gets the versions that it has missed, whenever it is killed, and then uses them. */
+  gaps: ({ result }: Evidence) => result.needlessGaps ?? [],
+
   /** A backup deletes only the backups that the owner has chosen, and not the last one before a cleanup. */
   rotation: ({ result }: Evidence) => result.wrongRotation ?? [],
 

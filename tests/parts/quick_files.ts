@@ -108,6 +108,7 @@ await loadPart({
   "tests/storage/saved_completeness_test.ts": () => import("../storage/saved_completeness_test.ts"),
   "tests/storage/sorted_list_test.ts": () => import("../storage/sorted_list_test.ts"),
   "tests/storage/store_rules_test.ts": () => import("../storage/store_rules_test.ts"),
+  "tests/storage/taken_disk_test.ts": () => import("../storage/taken_disk_test.ts"),
   "tests/storage/versions/dropped_files_test.ts": () => import("../storage/versions/dropped_files_test.ts"),
   "tests/storage/versions/gap_edges_test.ts": () => import("../storage/versions/gap_edges_test.ts"),
   "tests/storage/versions/last_copies_test.ts": () => import("../storage/versions/last_copies_test.ts"),

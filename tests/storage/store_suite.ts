@@ -16,7 +16,7 @@ import { testModel } from "./model_suite.ts";
 import { testQuota } from "./quota_suite.ts";
 import { testSharedBodies } from "./shared_body_suite.ts";
 import { testVersions } from "./version_suite.ts";
-import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload } from "./sample.ts";
+import { bytesOf, inline, readAll, recordOf, sha256Of, stampAt, tombstone, upload, withEvenClock } from "./sample.ts";
 
 /** Settings of the store to open. */
 export interface OpenOptions {
@@ -68,7 +68,7 @@ export function testStore(name: string, { open, ignore = false }: SuiteOptions):
       name: `${name} ${what}`,
       ignore,
       fn: async () => {
-        using opened = open({ ...options, versions: { evenMs: 0, ...options.versions } });
+        using opened = open({ ...options, versions: withEvenClock(options.versions) });
         await body(opened.store, opened);
       },
     });

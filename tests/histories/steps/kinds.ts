@@ -23,6 +23,9 @@ import { slippedDeploy } from "./slipped_deploy.ts";
 import { builtSites } from "./built_sites.ts";
 import { rollbacks } from "./rollbacks.ts";
 import { fullServers } from "./full_servers.ts";
+import { killedCatchUp } from "./killed_catch_up.ts";
+import { takenDisk } from "./taken_disk.ts";
+import { wrongClock } from "./wrong_clock.ts";
 import { onlyCopies } from "./only_copies.ts";
 import { slowTransfers } from "./slow_transfers.ts";
 import { backup, gc, purge, rebuild, recover, restore, revert, uncover, undo } from "./past.ts";
@@ -128,6 +131,9 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     dueFiles,
     slowTransfers,
     fullServers,
+    takenDisk,
+    wrongClock,
+    killedCatchUp,
     builtSites,
     rollbacks,
     splitDeploys,
