@@ -16,7 +16,7 @@ interface KilledCatchUp {
    * - `fetch`: after the partition, when the first versions arrive.
    * - `partition`: minutes after the deploys, when it has stored a file of its own.
    */
-  readonly at: "fetch" | "partition";
+  readonly moment: "fetch" | "partition";
   /** Whether the other server is killed, too, while it is down. */
   readonly killsBoth?: true;
 }
@@ -25,34 +25,38 @@ interface KilledCatchUp {
 export const killedCatchUp: StepKind<KilledCatchUp> = {
   weight: 0,
   choose: (dice) => ({
-    at: dice.pick(["fetch", "partition"] as const),
+    moment: dice.pick(["fetch", "partition"] as const),
     ...(dice.chance(0.5) && { killsBoth: true }),
   }),
-  plan: ({ id, at, killsBoth }, { actor }) => ({
-    lastsMs: at === "partition" ? 300_000 : 0,
+  plan: ({ id, moment, killsBoth }, { actor }) => ({
+    lastsMs: moment === "partition" ? 300_000 : 0,
     async run() {
       actor.say("# in a new ring of two servers:");
       await using ring = await Ring.start({ servers: 2, site: "www/" }, `${Deno.cwd()}/ring${id}`);
       const [first, second, site] = [ring.at(0), ring.at(1), new NumberedSite(actor, `site${id}/`)];
       await site.deploy(first);
+      let preview: string;
       {
         actor.say("# the network between the servers fails");
         using _ = partition();
         await passTime(6000);
-        for (const _ of [2, 3, 4]) await site.deploy(first);
-        if (at === "partition") {
+        for (const _ of [2, 3]) await site.deploy(first);
+        preview = await site.preview(first);
+        await site.deploy(first);
+        if (moment === "partition") {
           for (const server of ring.live) await server.disconnect();
           await passLongTime(300_000);
           await put(second, { "note.txt": "note" });
           await second.stop({ isKilled: true });
         }
       }
-      if (at === "fetch") await killInFetch(second);
-      actor.say(`# ${killsBoth ? "both servers are" : "server 2 is"} killed in the ${at}, and started again`);
+      if (moment === "fetch") await killInFetch(second);
+      actor.say(`# ${killsBoth ? "both servers are" : "server 2 is"} killed in the ${moment}, and started again`);
       if (killsBoth) await first.stop({ isKilled: true }).then(() => first.start());
       await second.start();
       await ring.settle();
-      const found = await rollBack(site, ring.servers.toReversed());
+      const shown = await site.visitPreview(second, preview);
+      const found = shown === 3 ? await rollBack(site, [second, first]) : [`server 2 answers a preview with ${shown}`];
       actor.server.crashes.push(...ring.servers.flatMap(({ crashes }) => crashes));
       return { isOk: true, text: "", needlessGaps: found };
     },

@@ -1,6 +1,7 @@
 /** A site in a new ring whose deploys differ in every file. So each answer shows which deploy it is from. */
 import type { Actor, Result } from "../actor.ts";
 import { hurry, passTime } from "../clock.ts";
+import { cookiesIn, type Fields } from "../http_connection.ts";
 import { visitors } from "../people.ts";
 import type { Server } from "../servers.ts";
 
@@ -27,18 +28,36 @@ export class NumberedSite {
   }
 
   /** Builds the next site, and deploys it. */
-  deploy(server: Server, ...flags: string[]): Promise<Result> {
+  deploy(server: Server): Promise<Result> {
     Deno.mkdirSync(this.#folder, { recursive: true });
     Deno.removeSync(this.#folder, { recursive: true });
     Deno.mkdirSync(this.#folder);
     for (const [path, text] of filesOf(++this.count)) Deno.writeTextFileSync(this.#folder + path, text);
-    return this.ring(server, "sync", this.#folder, "--yes", ...flags);
+    return this.ring(server, "sync", this.#folder, "--yes");
+  }
+
+  /** Makes a preview of the last build with one more file, so that its other files are those of the site. Returns its path. */
+  async preview(server: Server): Promise<string> {
+    Deno.writeTextFileSync(`${this.#folder}draft.txt`, "draft");
+    const { text } = await this.ring(server, "sync", this.#folder, "--preview");
+    return `${/_ring\/preview\/\w+/.exec(text)?.[0]}/`;
+  }
+
+  /** As {@linkcode visit}, for the preview at a path. */
+  async visitPreview(server: Server, path: string): Promise<number | string> {
+    const entered = await hurry(
+      "a visit ends",
+      server.send(visitors.stranger, { method: "GET", path, origin: "site" }),
+    );
+    return entered.status === 303
+      ? await this.visit(server, { cookie: cookiesIn(entered) })
+      : `status ${entered.status}`;
   }
 
   /** The number of the build that a visitor gets whole; otherwise the answers. */
-  async visit(server: Server, prefix = ""): Promise<number | string> {
+  async visit(server: Server, fields: Fields = {}): Promise<number | string> {
     const get = (path: string) => {
-      const request = { method: "GET", path: prefix + path, origin: "site" } as const;
+      const request = { method: "GET", path, fields, origin: "site" } as const;
       return hurry("a visit ends", server.send(visitors.stranger, request));
     };
     const number = parseInt((await get("a.txt")).text);
