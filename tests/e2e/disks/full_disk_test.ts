@@ -57,6 +57,11 @@ const cases = [...disks.flatMap((disk) => tests.map((test) => ({ disk, ...test }
   what: "saves its members again and again on",
   child: "./taken_space_child.ts",
   flags: ["--allow-sys"],
+}, {
+  disk: largerDisk,
+  what: "goes on without its reserve on",
+  child: "./greedy_program_child.ts",
+  flags: ["--allow-sys"],
 }];
 for (const { disk, what, child: module, flags = [] } of cases) {
   testInDirectory(`DiskStore ${what} ${disk.what}, and loses nothing`, async (directory) => {

@@ -2,6 +2,8 @@
  * A step in which another program takes every free byte of a server's disk, some transactions into a deploy. The server
  * has to keep running, to serve the last deploy that was acknowledged, and to recover by itself when there is space.
  */
+import type { Store } from "../../../lib/storage/store.ts";
+import { replaceMethod } from "../../server/double.ts";
 import { TakenDisk } from "../../storage/taken_disk.ts";
 import { passTime } from "../clock.ts";
 import { Ring, type Server } from "../servers.ts";
@@ -26,8 +28,10 @@ type DiskEvent = keyof typeof commands | typeof serverEvents[number];
 
 interface TakenDiskStep {
   readonly servers: 1 | 2;
-  /** How many transactions of the deploy still fit. */
-  readonly commits: number;
+  /** How many transactions of the deploy still fit; `decided` for all until its change is committed. */
+  readonly commits: number | "decided";
+  /** Whether the other server is off during that deploy, and has to get it from the full one. */
+  readonly isAlone?: true;
   readonly copiesOnWrite?: true;
   readonly events: readonly DiskEvent[];
 }
@@ -40,11 +44,12 @@ export const takenDisk: StepKind<TakenDiskStep> = {
   weight: 0,
   choose: (dice) => ({
     servers: dice.pick([1, 2] as const),
-    commits: dice.pick([0, 1, 2, 3, 4, 5, 6, 7, 8]),
+    commits: dice.pick([0, 2, 4, 6, 7, "decided", "decided", "decided"] as const),
+    ...(dice.chance(0.3) && { isAlone: true }),
     ...(dice.chance(0.2) && { copiesOnWrite: true }),
     events: Array.from({ length: 5 }, () => dice.pick([...Object.keys(commands) as DiskEvent[], ...serverEvents])),
   }),
-  plan: ({ id, servers, commits, copiesOnWrite, events }, { actor }) => ({
+  plan: ({ id, servers, commits, isAlone, copiesOnWrite, events }, { actor }) => ({
     async run() {
       actor.say(`# in a new ring of ${servers}:`);
       const folder = `${Deno.cwd()}/ring${id}`;
@@ -52,10 +57,15 @@ export const takenDisk: StepKind<TakenDiskStep> = {
       await using ring = await Ring.start({ servers, site: "www/" }, folder);
       const day = new FullDay(ring, { site: new NumberedSite(actor, `site${id}/`), forgets: copiesOnWrite === true });
       await day.prepare();
-      actor.say(`# after ${commits} more transactions, another program takes every byte of the disk of server 1`);
-      Object.assign(disk, { commitsLeft: commits, copiesOnWrite: copiesOnWrite === true });
+      const away = isAlone && ring.servers[1];
+      if (away) await away.stop();
+      actor.say(`# during the next deploy (${commits}), another program takes every byte of the disk of server 1`);
+      disk.copiesOnWrite = copiesOnWrite === true;
+      if (commits === "decided") fillAfterDecision(ring.at(0).store, disk);
+      else disk.commitsLeft = commits;
       await day.play("deploy");
       disk.commitsLeft = 0;
+      if (away) await day.play("restartOther");
       for (const event of events) {
         // Such a server cannot record what it lacks, as the manual says.
         if (copiesOnWrite && event === "deployAtOther") continue;
@@ -69,6 +79,16 @@ export const takenDisk: StepKind<TakenDiskStep> = {
     },
   }),
 };
+
+function fillAfterDecision(store: Store, disk: TakenDisk): void {
+  const replaced = replaceMethod(store, "write", (write) => (batch) => {
+    const outcomes = write.call(store, batch);
+    if (store.unfinishedChange === undefined) return outcomes;
+    replaced[Symbol.dispose]();
+    disk.commitsLeft = 0;
+    return outcomes;
+  });
+}
 
 /** The ring, and the deploy that its visitors have to get. */
 class FullDay {
@@ -100,7 +120,9 @@ class FullDay {
     else if (event === "restart" || event === "kill") await this.#restart(full, { isKilled: event === "kill" });
     else if (event === "restartOther") await this.#restart(other ?? full, { isKilled: true });
     else {
-      const { text } = await this.#site.ring(full, ...commands[event]);
+      const { isOk, text } = await this.#site.ring(full, ...commands[event]);
+      const hasTombstones = full.store.scan({ tombstones: true, limit: 99 }).some(({ deleted }) => deleted);
+      if (event === "gc" && isOk && hasTombstones) this.found.push("gc reports success, and has left tombstones");
       if (/has failed|internal error/.test(text)) this.found.push(`${event} meets an internal error: ${text}`);
     }
     await this.#check(`after ${event}`);
@@ -123,7 +145,7 @@ class FullDay {
   }
 
   async #restart(server: Server, how: { readonly isKilled: boolean }): Promise<void> {
-    const { incarnation } = server.store.load();
+    const incarnation = server.isRunning ? server.store.load().incarnation : 0;
     await server.stop(how);
     await server.start();
     await passTime(pausesMs.start);
@@ -132,7 +154,7 @@ class FullDay {
   }
 
   async #check(when: string): Promise<void> {
-    for (const server of this.#ring.servers) {
+    for (const server of this.#ring.live) {
       this.found.push(...server.crashes.splice(0));
       if (this.found.length > 0) return;
       const seen = await this.#site.visit(server);

@@ -323,3 +323,52 @@ Deno.test({
     }
   },
 });
+
+/** Fetches the versions of a ring's server into a store. */
+function fetchInto(store: MemoryStore, { address, dialler }: { address: string; dialler: Pick<Dialler, "dial"> }) {
+  const versions = new MissedVersions({
+    store,
+    driver: {
+      writes: { finishSteps: () => Promise.resolve() },
+      freshness: { isCurrent: true },
+      members: membersWith(() => [{ ...memberOf("B"), address }]),
+      read: (read) => read(store),
+    },
+    dialler,
+    fetcher: { fetch: () => Promise.resolve({ ok: false }) },
+  });
+  versions.start();
+  return { versions, [Symbol.asyncDispose]: () => versions.close() };
+}
+
+Deno.test({
+  name: "a server closes the gap that a kill has left in 2.0.0, however young its ring is",
+  ...needs("net", "read", "write"),
+  fn: async () => {
+    await using ring = await Ring.start();
+    const { keptFrom } = await versionsAt(ring, 0);
+    const store = new MemoryStore(randomId());
+    store.write([inline("a", { stamp: Date.now(), body: bytesOf(9) })]);
+    store.keepVersions([], { until: keptFrom + 1 });
+    await using fetch = fetchInto(store, { address: ring.server().address, dialler: new Dialler() });
+    await eventually(() => fetch.versions.hasAllVersions, { what: "all versions" });
+    assertEquals(store.versionsFrom, keptFrom);
+  },
+});
+
+Deno.test({
+  name: "a server that has gone on without the versions of another one asks it again",
+  ...needs("net", "read", "write"),
+  fn: async () => {
+    await using ring = await Ring.start();
+    const { keptFrom } = await versionsAt(ring, 0);
+    const [store, other] = [new MemoryStore(randomId()), { isFull: true }];
+    const dial: Dialler["dial"] = (...args) =>
+      other.isFull ? Promise.reject(new Error("The disk of B is full")) : new Dialler().dial(...args);
+    await using fetch = fetchInto(store, { address: ring.server().address, dialler: { dial } });
+    await eventually(() => fetch.versions.hasAllVersions, { what: "the last attempt" });
+    assert(store.versionsFrom > keptFrom, "the gap is hidden");
+    other.isFull = false;
+    await eventually(() => store.versionsFrom === keptFrom, { what: "the end of the gap" });
+  },
+});
