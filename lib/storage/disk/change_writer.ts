@@ -42,8 +42,8 @@ export class ChangeWriter {
   #change: FileRecord | undefined;
   #pending: PendingRecords | undefined;
   #releaseList: (() => void) | undefined;
-  /** A cache, which is valid while the rows have these totals. */
-  #overlay: { readonly of: RecordTotals; readonly overlay: ChangeOverlay } | undefined;
+  /** A cache, which is valid while the rows have this digest. */
+  #overlay: { readonly of: bigint; readonly overlay: ChangeOverlay } | undefined;
   readonly #stepSize = new StepSize(appliedRecords);
 
   /** `unfinished` is the change that the last run has left. */
@@ -81,10 +81,10 @@ export class ChangeWriter {
   get #overlaid(): ChangeOverlay | undefined {
     const { records: rows, writer: { totals } } = this.#parts;
     if (!this.isStalled) return undefined;
-    if (this.#overlay?.of !== totals) {
+    if (this.#overlay?.of !== totals.digest) {
       const records = this.#pending?.first(Infinity) ?? [];
       const overlay = attempt("read the records", () => new ChangeOverlay(records, { rows, totals }));
-      this.#overlay = { of: totals, overlay };
+      this.#overlay = { of: totals.digest, overlay };
     }
     return this.#overlay.overlay;
   }
@@ -172,9 +172,14 @@ export class ChangeWriter {
     return isApplied ? undefined : batch.map(({ record }) => this.#parts.batches.refuse(record));
   }
 
-  /** Writes as many of the remaining records as fit into one step. Returns whether another step can follow at once. */
+  /**
+   * Writes as many of the remaining records as fit into one step. Returns whether another step can follow at once. A
+   * stalled change waits for space: an attempt after each write would block the server.
+   */
   step(): boolean {
-    ifSpace(action, () => this.#applySome());
+    ifSpace(action, () => {
+      if (!this.isStalled || !this.#parts.space.isFull) this.#applySome();
+    });
     return this.#pending !== undefined && !this.isStalled;
   }
 

@@ -9,7 +9,7 @@ import { stampOwner } from "../../ring/stamp.ts";
 import type { RecordWrite, WriteOutcome } from "../../ring/step.ts";
 import type { BodyCleaner } from "../body.ts";
 import type { PendingRecords } from "../pending_records.ts";
-import { ifSpace } from "../system/disk_error.ts";
+import { fullError, ifSpace } from "../system/disk_error.ts";
 import type { DiskSpace } from "./disk_space.ts";
 import type { RecordWriter, WriteOptions, Written } from "../database/record_writer.ts";
 import type { Eviction, Need } from "./eviction.ts";
@@ -65,6 +65,8 @@ export class BatchWriter {
     }
     const quickly = space.isFull ? undefined : write(false);
     if (quickly !== undefined) return quickly;
+    // Smaller transactions would fail, too, and thousands of them would block the server.
+    if (space.isExhausted) return write(true) ?? batch.map(({ record }) => this.refuse(record));
     const { contents = [], rest = [] } = Object.groupBy(
       batch,
       ({ record }) => writer.bringsContent(record) ? "contents" : "rest",
@@ -80,7 +82,16 @@ export class BatchWriter {
     if (contents.length > 0) space.noteRefusal();
     const fits = others.length === 0 || eviction.borrow(bytesOfRows(others)) ||
       others.every((record) => writer.freesSpace(record));
-    return (fits ? write(true) : undefined) ?? this.#writeHalves(batch);
+    if (fits) return write(true) ?? this.#writeHalves(batch);
+    if (eviction.borrow(0)) return this.#writeHalves(batch);
+    return this.#writeExcept(batch, new Set(rest.filter(({ record }) => !writer.freesSpace(record))));
+  }
+
+  /** Refuses some writes of a batch at once, and writes the others. */
+  #writeExcept(batch: readonly RecordWrite[], refused: ReadonlySet<RecordWrite>): readonly WriteOutcome[] {
+    const others = batch.filter((write) => !refused.has(write));
+    const outcomes = (others.length === 0 ? [] : this.write(others)).values();
+    return batch.map((write) => (refused.has(write) ? undefined : outcomes.next().value) ?? this.refuse(write.record));
   }
 
   /** The need of staged files. This server has checked the files of its own clients before it received them. */
@@ -134,6 +145,7 @@ export class BatchWriter {
     const { eviction, space } = this.#parts;
     const action = "write the records of a change";
     const write = () => this.#commit(records.map((record) => ({ record })), { isFull: false, isDecided: true });
+    if (space.isFull && space.isExhausted) throw fullError(action);
     if (ifSpace(action, write) !== undefined) return;
     space.releaseReserve();
     if (records.length > fewRecords) {

@@ -269,7 +269,9 @@ export class DiskSpace {
    */
   withReserve<Result>(action: string, write: () => Result): Result {
     const tryWrite = () => ifSpace(action, () => ({ result: write() }));
-    const done = tryWrite() ?? (this.releaseReserve(), tryWrite());
+    const first = tryWrite();
+    if (first === undefined && this.isFull && this.isExhausted) throw fullError(action);
+    const done = first ?? (this.releaseReserve(), tryWrite());
     if (done !== undefined) return done.result;
     try {
       while (this.#cut(spareName, spareBytes / releaseSteps)) {
