@@ -1,10 +1,10 @@
 /** The age of versions, on machines that are stopped, suspended, or have a wrong clock. */
 import { assert, assertEquals } from "@std/assert";
-import fc from "fast-check";
-import { lastDateOf } from "../../lib/conversions/last_date.ts";
 import { stampAt } from "../../lib/ring/stamp.ts";
 import { RecordTotals } from "../../lib/storage/store_rules.ts";
 import { clockFileBytes, ExpiryClock } from "../../lib/storage/versions/expiry_clock.ts";
+import { lastDateOf } from "../../lib/storage/versions/last_date.ts";
+import fc from "../support/property.ts";
 
 const dayMs = 86_400_000;
 const firstDate = 20_000 * dayMs;
@@ -100,7 +100,7 @@ Deno.test("no version expires early through one wrong clock, however often the s
         }
       }
     }),
-    { seed: 1, numRuns: 300 },
+    { numRuns: 300 },
   );
 });
 

@@ -1,6 +1,5 @@
 /** Puts a store on disk together: creates its parts, and connects them. `../DESIGN.md` explains how they work. */
 import type { DatabaseSync } from "node:sqlite";
-import { lastDateOf } from "../../conversions/last_date.ts";
 import { ConvertedRecords, hasOldTables } from "../../conversions/store_formats.ts";
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
@@ -25,6 +24,7 @@ import { SharedQuota } from "../space/shared_quota.ts";
 import { type Store, StoreFailedError } from "../store.ts";
 import { Quota, type QuotaOptions } from "../store_rules.ts";
 import { clockFileBytes } from "../versions/expiry_clock.ts";
+import { lastDateOf } from "../versions/last_date.ts";
 import { Protection } from "../versions/protection.ts";
 import { bytesOf } from "../versions/version_choice.ts";
 import { VersionGauge } from "../versions/version_gauge.ts";

@@ -1,7 +1,7 @@
-/** Finds the last date of a store that has not recorded it (`lib/storage/versions/expiry_clock.ts`), up to 2.0.0. */
-import { stampMillis, stampZero } from "../ring/stamp.ts";
-import type { RecordTotals } from "../storage/store_rules.ts";
-import { keepMsDefault, type VersionOptions } from "../storage/versions/version_rules.ts";
+/** Finds the last date of a store that has not recorded it (`expiry_clock.ts`): one of 2.0.0, or with a full disk. */
+import { stampMillis, stampZero } from "../../ring/stamp.ts";
+import type { RecordTotals } from "../store_rules.ts";
+import { keepMsDefault, type VersionOptions } from "./version_rules.ts";
 
 /** How far the stamp of a write may be ahead of the clock, in milliseconds. */
 const skewMs = 60_000;
