@@ -1,4 +1,4 @@
-/** Finds the last date of a store that has not recorded it (`expiry_clock.ts`): one of 2.0.0, or with a full disk. */
+/** Finds the last date of a store that has no record of its clock yet (`expiry_clock.ts`). */
 import { stampMillis, stampZero } from "../../ring/stamp.ts";
 import type { RecordTotals } from "../store_rules.ts";
 import { keepMsDefault, type VersionOptions } from "./version_rules.ts";
