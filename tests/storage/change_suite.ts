@@ -56,6 +56,22 @@ export function testChanges(testWithStore: StoreTest): void {
     }
   });
 
+  testWithStore("finds the files with a body, but no versions or staged files, also during a change", async (store) => {
+    const body = bytesOf(100);
+    const sha256 = putStaged(store, body);
+    const namesIn = (prefix: string, limit = Infinity) =>
+      store.filesWithBody({ sha256, prefix, limit })?.map(({ name }) => name).sort();
+    store.write(["a/1", "a/2", "a/old", "a/gone", "b"].map((name) => inline(name, { body })));
+    store.write([inline("a/old", { stamp: 2, body: bytesOf(3) }), tombstone("a/gone", 2)]);
+    assertEquals([namesIn(""), namesIn("a/"), namesIn("a/", 1)?.length], [["a/1", "a/2", "b"], ["a/1", "a/2"], 1]);
+    const deleted = Array.from({ length: manyFiles }, (_, index) => tombstone(`a/${manyFiles + 1 - index}`, 3).record);
+    store.write([changeOf(deleted)]);
+    assertEquals(namesIn("a/") ?? ["a/1"], ["a/1"]);
+    store.digests();
+    await store.sync();
+    assertEquals(namesIn("a/"), ["a/1"]);
+  });
+
   const clock = { now: Date.now() };
   const versions = { date: () => clock.now };
 

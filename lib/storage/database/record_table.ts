@@ -27,7 +27,7 @@ import {
   type StoredRecord,
   valuesOf,
 } from "./record_row.ts";
-import { type ScanOptions, type SearchOptions, type SearchPage, StoreDamagedError } from "../store.ts";
+import { type BodyQuery, type ScanOptions, type SearchOptions, type SearchPage, StoreDamagedError } from "../store.ts";
 import {
   type Amount,
   type BucketRange,
@@ -162,6 +162,10 @@ export const queries = {
       )
     ) CROSS JOIN records ON id = row ORDER BY indexed`,
   withBody: `SELECT ${columns} FROM records WHERE ${withBody} ORDER BY place < 0 LIMIT ${pageRecordsMax}`,
+  /** The files with the body ?1 and the prefix ?2, without versions. */
+  filesWithBody: `
+    SELECT ${columns} FROM records INDEXED BY records_by_hash
+    WHERE ${withBody} AND name >= max(?2, char(2)) AND name < ${prefixEnd} LIMIT ?3`,
   sizeByRecord: `SELECT ${columns} FROM records WHERE ${withBody} LIMIT 1`,
 };
 
@@ -301,6 +305,12 @@ export class RecordTable {
   count(prefix: string): Amount {
     const row = this.#sql.count.get("", prefix);
     return { files: integerOf(row, "files"), bytes: integerOf(row, "bytes") };
+  }
+
+  /** See {@linkcode Store.filesWithBody}. */
+  filesWithBody({ sha256, prefix, limit }: BodyQuery): FileRecord[] {
+    const rows = this.#queries.filesWithBody.all(Uint8Array.fromHex(sha256), prefix, limit === Infinity ? -1 : limit);
+    return rows.flatMap((row) => storedOf(row)?.record ?? []);
   }
 
   /** See {@linkcode Store.search}. */

@@ -21,6 +21,7 @@ import { PendingRecords } from "../pending_records.ts";
 import type { AbandonedFiles } from "../space/abandoned_files.ts";
 import { loggedBytesMax } from "../space/batch_writer.ts";
 import type {
+  BodyQuery,
   BodyReader,
   BodyWriter,
   CompareOptions,
@@ -157,6 +158,13 @@ export class DiskStore implements Store {
     const { changes, converted, records } = this.#parts;
     const isWhole = changes.pending === undefined && (converted?.isDone ?? true);
     return isWhole ? attempt("read the records", () => records.search(options)) : undefined;
+  }
+
+  filesWithBody(query: BodyQuery): readonly FileRecord[] | undefined {
+    const { changes: { pending }, converted, records } = this.#parts;
+    if (pending?.bodies.has(query.sha256) || converted?.isDone === false) return undefined;
+    const files = attempt("read the records", () => records.filesWithBody(query));
+    return files.some(({ name }) => pending?.get(name) !== undefined) ? undefined : files;
   }
 
   count(prefix: string): Amount | undefined {

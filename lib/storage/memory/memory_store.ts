@@ -15,6 +15,7 @@ import { HeldBodies } from "../versions/held_bodies.ts";
 import { Protection } from "../versions/protection.ts";
 import type { Removals } from "../versions/removals.ts";
 import {
+  type BodyQuery,
   type BodyReader,
   type BodyWriter,
   type CompareOptions,
@@ -212,6 +213,11 @@ export class MemoryStore implements Store {
 
   search(): undefined {
     return undefined;
+  }
+
+  filesWithBody({ sha256, prefix, limit }: BodyQuery): readonly FileRecord[] {
+    const names = this.#records.namesWith(sha256).filter((name) => name.startsWith(prefix)).take(limit);
+    return names.toArray().flatMap((name) => this.#records.get(name) ?? []);
   }
 
   count(): undefined {
