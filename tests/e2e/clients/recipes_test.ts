@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertMatch, assertNotEquals, assertRejects } from "@std/assert";
 import type { AccessRow } from "../../../lib/protocol/requests.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
+import { freePort } from "../../support/free_port.ts";
 import { readPage } from "../../support/manual_pages.ts";
 import { type Machine, ringCommand, type ServerProcess, waitForRing, withCodeCache } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
@@ -303,3 +304,48 @@ testOnMachine(
   },
   needsProgram("wget", "node"),
 );
+
+testOnMachine("the CI undoes a deploy only for a broken link, and never takes a password off", async (machine) => {
+  const server = await machine.startServer([], { env: { RING_SECRET: secret } });
+  const computer = await Computer.open(machine, server);
+  await computer.type(addCiKey());
+  /** Changes the checkout, and runs a job. Returns whether it has passed, and whether it has run an undo. */
+  const run = async (
+    files: Record<string, string>,
+    { request, before = ":" }: { request?: number; before?: string } = {},
+  ) => {
+    await makeFiles(machine.path("site"), files);
+    // The script starts ring with `npx`, whose arguments the test notes.
+    const noting =
+      'eval "real_$(declare -f npx)"; npx() { echo "$3" >>commands; real_npx "$@"; }; export -f npx real_npx';
+    const job = ciJob("GitHub", { commit: "a1", ...request && { request } });
+    const result = await computer.type(
+      `${noting}; ${before}; : >commands; ${job} >job.log 2>&1 && echo passed || echo failed`,
+    );
+    const hasUndone = Deno.readTextFileSync(machine.path("commands")).includes("undo");
+    return `${result.trim()}${hasUndone ? " and undone" : ""}`;
+  };
+  const open = () => openAmong(webOrigin(server), ["members/", "staff/", "news.html"]);
+  const password = "/*\n  Basic-Auth: ada:secret\n";
+  const links = '<a href="/members/">members</a> <a href="/staff/">staff</a>';
+  const broken = `${links} <a href="/missing.html">missing</a>`;
+
+  assertEquals(
+    await run({ "index.html": links, "members/index.html": "members", "staff/index.html": "staff" }),
+    "passed",
+  );
+  assertEquals([await run({ "members/_headers": password }), await open()], ["passed", ["staff/"]]);
+  assertEquals(await run({ "news.html": "news" }, { request: 1 }), "passed");
+  // wget's exit code for the password hides that for the broken link.
+  assertEquals(await run({ "index.html": broken }, { request: 1 }), "failed");
+  assertEquals([await run({}), await open()], ["failed and undone", ["staff/"]]);
+  assertEquals([await run({ "staff/_headers": password }), await open()], ["failed", ["news.html"]]);
+  // Nothing has changed, so there is nothing to undo.
+  assertEquals(await run({}), "failed");
+  // The runner cannot reach the site's address.
+  const unreachable = `wget() { command wget "\${@:1:$#-1}" http://${machine.ip}:${
+    freePort(machine.ip)
+  }/; }; export -f wget`;
+  assertEquals(await run({ "index.html": links }, { before: unreachable }), "failed");
+  assertEquals([await run({ "_headers": password }), await open()], ["passed", []]);
+}, needsProgram("wget", "node"));
