@@ -2,7 +2,7 @@
 import type { Readers } from "../../protocol/requests.ts";
 import type { SiteHeaders } from "../site/site_headers.ts";
 import { andThen, type Problem } from "../problem.ts";
-import { headersName } from "../../protocol/records/name.ts";
+import { headersName, indexName } from "../../protocol/records/name.ts";
 import { protectedPlace, type Protection } from "../site/basic_auth.ts";
 
 /** How deeply the folder of a site can be nested. To check a path with thousands of folders would take too long. */
@@ -43,6 +43,8 @@ export interface Guard {
   readonly site?: string;
   /** The private file or folder, if there is one; also if passwords open it. */
   readonly closed?: string;
+  /** Present if the file is the start page of the folder `site`, but lies beside it ({@linkcode searchBeside}). */
+  readonly isBeside?: true;
 }
 
 export type FoundGuard = Guard | undefined | Promise<Guard | undefined>;
@@ -78,11 +80,54 @@ export function guardAmong(
     readonly closed: string | undefined;
   },
 ): Guard | undefined {
-  const find = ({ folder, path }: Place) => {
+  const headersAt = (folder: string) => {
     const headers = headersIn(folder);
-    return protectionIn(headers === "damaged" ? unreadable : headers, path);
+    return headers === "damaged" ? unreadable : headers;
   };
-  return nearer(search(name, find), closed);
+  const find = ({ folder, path }: Place) => protectionIn(headersAt(folder), path);
+  return nearer(search(name, find) ?? searchBeside(name, { find, headersIn: headersAt }), closed);
+}
+
+/** The folder whose start page a file may be: `members/` for `members.html`, as Astro and Next write it. */
+export function folderBeside(name: string): string | undefined {
+  const end = /(?<=[^/])\.html(?:\.br|\.gz)?$/.exec(name);
+  return end === null ? undefined : `${name.slice(0, end.index)}/`;
+}
+
+/** The reverse of {@linkcode folderBeside}. The names of the page's compressed copies begin with the result. */
+export function pageBeside(folder: string): string {
+  return `${folder.slice(0, -1)}.html`;
+}
+
+/** The path that such a page has for the `_headers` in its folder. */
+export const startPagePath = `/${indexName}`;
+
+/** How a search finds the passwords of a place, and the `_headers` of a folder. */
+interface Lookup<Later = never> {
+  readonly find: (place: Place) => FoundProtection | (Later & Promise<FoundProtection>);
+  readonly headersIn: (folder: string) => FoundHeaders | (Later & Promise<FoundHeaders>);
+}
+
+/**
+ * Finds the passwords of `members/index.html` in `members/_headers` for `members.html`, unless a rule names that page
+ * with `! Basic-Auth`. Only for a page that has no other passwords: these logins must not open it.
+ */
+export function searchBeside(name: string, lookup: Lookup): Guard | undefined;
+export function searchBeside(name: string, lookup: Lookup<unknown>): FoundGuard;
+export function searchBeside(name: string, { find, headersIn }: Lookup<unknown>): FoundGuard {
+  const site = folderBeside(name);
+  if (site === undefined) return undefined;
+  const findNaming = ({ folder, path }: Place) =>
+    andThen(headersIn(folder), (headers) => {
+      const rule = headers === undefined || "detail" in headers ? undefined : headers.exceptionFor(path);
+      return rule?.path.includes("*") ? undefined : rule;
+    });
+  return andThen(find({ folder: site, path: startPagePath }), (found) => {
+    if (found === undefined) return undefined;
+    const protection = "detail" in found ? found : { ...found, fallbackIn: "/", setsCaching: false };
+    const guard: Guard = { protection, place: name, site, isBeside: true };
+    return andThen(search(name, findNaming), (naming) => naming === undefined ? guard : undefined);
+  });
 }
 
 /** The users who get past a guard with a password. */

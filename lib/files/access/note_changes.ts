@@ -3,13 +3,14 @@ import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { factOf, type PasswordRule, withFacts } from "../../protocol/records/facts.ts";
 import { folderAbove, isHeadersFile, isInternalFile } from "../../protocol/records/name.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
+import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { Files } from "../backend.ts";
 import { currentRequester } from "../client_changes.ts";
+import { isContent } from "../site/documents.ts";
 import { walk } from "../walk.ts";
 import { type Guard, usersOf } from "./guards.ts";
-import { isContent } from "./kept_passwords.ts";
 import { isTooLong } from "./permission.ts";
 import { rulesAfter } from "./readers.ts";
 import type { SiteRules } from "./site_rules.ts";
@@ -57,6 +58,7 @@ export async function notePasswords(
 async function findGuarded(line: ListedFile, { backend, before, after, newest }: Accepted): Promise<number> {
   const { name } = line;
   if (!isContent(name)) return -1;
+  const depthOf = (guard: Guard | undefined) => guardedBy(guard, backend);
   const depth = depthOf(await after.passwordOf(name));
   if (!currentRequester()?.isMerge) {
     // An undo skips a file whose content has stayed the same.
@@ -69,8 +71,11 @@ async function findGuarded(line: ListedFile, { backend, before, after, newest }:
 }
 
 /** The length of the place that a password protects; -1 without a login that works. */
-function depthOf(guard: Guard | undefined): number {
-  return guard !== undefined && usersOf(guard).length > 0 ? guard.place.length : -1;
+function guardedBy(guard: Guard | undefined, backend: Files): number {
+  if (guard === undefined || usersOf(guard).length === 0) return -1;
+  if (!guard.isBeside) return guard.place.length;
+  // Any outer password may take over. A server of the last release would find none, and refuse even the logins.
+  return findUpgradeNeed(backend.status().members) === undefined ? 0 : -1;
 }
 
 /** The rules that a write changes in the `_headers` of a folder. */

@@ -22,6 +22,7 @@ import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
 import { protectedPlace, type Protection } from "../site/basic_auth.ts";
 import { SiteHeaders } from "../site/site_headers.ts";
+import { folderBeside, startPagePath } from "./guards.ts";
 
 /** A note, with its rule as the only one of a `_headers`. */
 export type PasswordNote = PasswordRule & { readonly stamp: Stamp; readonly headers: SiteHeaders };
@@ -78,6 +79,7 @@ export function isLocked(
 /** The length of the place that the rule of a note protects; -1 if the rule is not for this file. */
 function depthIn({ folder, headers }: PasswordNote, file: string): number {
   const name = file.normalize();
+  if (folderBeside(name) === folder) return headers.protectionOf(startPagePath) === undefined ? -1 : name.length;
   const found: Protection | undefined = name.startsWith(folder)
     ? headers.protectionOf(`/${name.slice(folder.length)}`)
     : undefined;

@@ -158,6 +158,12 @@ export function rulePathOf(name: string): string {
   return `/${name.replace(/[%:?#\s]/g, encodeURIComponent).replaceAll("*", "%2A")}`;
 }
 
+/** The decoded path of a rule up to its first placeholder, without the slash at its beginning. */
+export function fixedStartOf(path: string): string {
+  const [start = ""] = path.split(/\*|(?<=\/):/, 1);
+  return decodeURIComponent(start.slice(1)).normalize();
+}
+
 /** A path without the slash at its end. */
 export function withoutSlash(path: string): string {
   return path.length > 1 && path.endsWith("/") ? path.slice(0, -1) : path;

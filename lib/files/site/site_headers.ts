@@ -251,6 +251,11 @@ export class SiteHeaders {
     return this.#rulesWithUsers(path).flatMap((rule) => rule.users === undefined ? [] : rule.path);
   }
 
+  /** Whether the path of a rule only spells out the start page of another one, as `/members` does for `/members/*`. */
+  isRedundant(path: string): boolean {
+    return this.protectedPaths.includes(`${path.replace(/\/$|\.html$/, "")}/*`);
+  }
+
   /** The innermost rule that says `! Basic-Auth` for a decoded path, as a protection without users. */
   exceptionFor(path: string): Protection | undefined {
     const rules = this.#rulesWithUsers(path).filter(({ users }) => users === undefined);

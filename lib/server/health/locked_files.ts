@@ -1,4 +1,5 @@
 /** Finds the files that need the secret because a merge has taken their password (`password_notes.ts`). */
+import { pageBeside } from "../../files/access/guards.ts";
 import { decodeNotes } from "../../files/access/password_notes.ts";
 import { SiteRules } from "../../files/access/site_rules.ts";
 import type { Files } from "../../files/backend.ts";
@@ -41,10 +42,13 @@ export class LockedFiles {
     for (const { folder, path, headers } of decodeNotes(backend.server.passwordNotes)) {
       const prefix = folder + (headers.passwordPlaces[0] ?? "");
       if ((await rules.pathsIn(folder)).closed.has(path) || !backend.folderOf(prefix).hasRecords) continue;
-      for await (const { name } of walk(backend, { prefix, limit: pageRecordsMax })) {
-        const record = isPublished(backend.privacy.now, name) && await rules.isLocked(name) && backend.look(name);
-        if (record) found.set(name, record);
-        if (found.size === lostNamesMax) return [...found.values()];
+      // The start page of a folder may lie beside it.
+      for (const start of prefix.endsWith("/") ? [prefix, pageBeside(prefix)] : [prefix]) {
+        for await (const { name } of walk(backend, { prefix: start, limit: pageRecordsMax })) {
+          const record = isPublished(backend.privacy.now, name) && await rules.isLocked(name) && backend.look(name);
+          if (record) found.set(name, record);
+          if (found.size === lostNamesMax) return [...found.values()];
+        }
       }
     }
     return [...found.values()];

@@ -4,7 +4,7 @@
  */
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { fallbackOf, type Guard, guardAmong } from "../../files/access/guards.ts";
+import { fallbackOf, folderBeside, type Guard, guardAmong } from "../../files/access/guards.ts";
 import { ruleBytesMax } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
@@ -45,7 +45,14 @@ export class PasswordRules {
     return remote.ask(async (client) => {
       const status = await client.status();
       const texts = new Map<string, string>();
-      for (const folder of new Set(["", status.site ?? "", ...names.flatMap(foldersAbove)])) {
+      for (
+        const folder of new Set([
+          "",
+          status.site ?? "",
+          ...names.flatMap(foldersAbove),
+          ...names.flatMap((name) => folderBeside(name) ?? []),
+        ])
+      ) {
         try {
           const record = await findRecord(client, folder + headersName);
           if (record && isUsedAsHeaders(record)) texts.set(folder, decodeText(await readFile(client, record.name)));

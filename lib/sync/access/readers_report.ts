@@ -6,6 +6,7 @@ import type { RingClient } from "../../client/client.ts";
 import { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
+import { pageBeside } from "../../files/access/guards.ts";
 import {
   folderAbove,
   foldersAbove,
@@ -170,9 +171,10 @@ export async function askBeforeRules(
   return { ruled, before: await askReaders(remote, ruled) };
 }
 
-/** The folders of the files `_headers` among these. */
+/** The folders of the files `_headers` among these, and the start pages that may lie beside those folders. */
 export function ruledFolders(files: readonly { readonly name: string }[]): readonly string[] {
-  return files.filter(({ name }) => isHeadersFile(name)).map(({ name }) => folderAbove(name));
+  return files.filter(({ name }) => isHeadersFile(name)).map(({ name }) => folderAbove(name))
+    .flatMap((folder) => folder === "" ? folder : [folder, pageBeside(folder)]);
 }
 
 /** Asks the question, and prints the answer. The command has succeeded, so a failure is only reported. */

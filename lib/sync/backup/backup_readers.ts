@@ -3,7 +3,7 @@
  * rules by now, or none.
  */
 import { join } from "node:path";
-import { guardAmong, readersAt } from "../../files/access/guards.ts";
+import { folderBeside, guardAmong, readersAt } from "../../files/access/guards.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { isClosing } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
@@ -71,7 +71,9 @@ export class LeftPasswords {
 
   /** The places with such a password in a part: a file, or a folder with a slash at its end. */
   async placesIn(part: string): Promise<readonly string[]> {
-    const above = [...foldersAbove(part.replace(/\/$/, "")), ""].map((folder) => folder + headersName)
+    const above = [...foldersAbove(part.replace(/\/$/, "")), "", folderBeside(part) ?? []].flat().map((folder) =>
+      folder + headersName
+    )
       .filter((path) => isThere(join(this.#folder, path)));
     if (above.length === 0) return [];
     const byPath = await (this.#files ??= this.#readList());
@@ -114,7 +116,9 @@ export function protectKept(
   const readersOf = readBackupReaders(folder, rules);
   return kept.map((file) => {
     const { name, more } = file;
-    const mayOpen = !isInternalFile(name) && changed.some((place) => isWithin(name, place)) &&
+    const mayOpen = !isInternalFile(name) && changed.some((place) =>
+      isWithin(name, place) || folderBeside(name) === place
+    ) &&
       readersOf(file) !== undefined;
     return mayOpen ? { ...file, more: withFacts(more, { acl: "private", aclFrom: name }) } : file;
   });

@@ -5,8 +5,8 @@
 import { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { type Guard, usersOf } from "../../files/access/guards.ts";
-import { isContent } from "../../files/access/kept_passwords.ts";
 import { isCovered } from "../../files/access/readers.ts";
+import { isContent } from "../../files/site/documents.ts";
 import {
   folderAbove,
   headersName,

@@ -1,11 +1,13 @@
 /** Finds passwords in an upload that protect less than their author probably thinks. */
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
-import { usersOf } from "../../files/access/guards.ts";
-import { isContent } from "../../files/access/kept_passwords.ts";
+import { folderBeside, pageBeside, startPagePath, usersOf } from "../../files/access/guards.ts";
 import { isCovered } from "../../files/access/readers.ts";
-import { rulePathOf } from "../../files/site/path_table.ts";
+import { isContent } from "../../files/site/documents.ts";
+import { pagesOfData } from "../../files/site/page_data.ts";
+import { fixedStartOf, rulePathOf } from "../../files/site/path_table.ts";
 import { likeHeaders, type SiteHeaders } from "../../files/site/site_headers.ts";
+import { isPage } from "../../protocol/change_order.ts";
 import {
   folderAbove,
   foldersAbove,
@@ -15,6 +17,7 @@ import {
   namesText,
   quotePath,
 } from "../../protocol/records/name.ts";
+import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { findMeantAmong } from "../access/meant_place.ts";
 import { PasswordRules } from "../access/password_rules.ts";
@@ -27,13 +30,6 @@ import { findPublic } from "../public_places.ts";
 
 /** How many files of the ring are searched for one path of a rule. */
 const searchedMax = 1000;
-
-/** The end of the name of a page, and of the data that Next, Nuxt or SvelteKit write beside it. */
-const pageEnd = /(?:\/index)?\.html?$/;
-const dataEnd = /(?:\/(?:index|_payload|__data))?\.(?:txt|json|rsc|md)$/;
-
-/** The folders in which Next and Gatsby keep the data of pages. */
-const dataFolders = /(?<=^|\/)(?:_next\/data\/[^/]+\/|page-data\/)|\/page-data(?=\.json$)/g;
 
 /**
  * A warning for each such password among the local `files`. The upload deletes the files `deleted`.
@@ -136,10 +132,13 @@ interface UploadedHeaders {
 async function findGaps(remote: Remote, { headers, folder, files, gone }: UploadedHeaders): Promise<readonly string[]> {
   const names = new Set(files.map(({ name }) => name.normalize()).filter((name) => name.startsWith(folder)));
   const ruleOf = (name: string) => headers.protectionOf(`/${name.slice(folder.length)}`)?.path;
+  const hasStartPage = files.some(({ name }) => folderBeside(name.normalize()) === folder);
   const isMeant = (name: string) => isContent(name) || ruleOf(name) !== "/*";
   const rulesOf = (name: string) => headers.matchingPaths(`/${name.slice(folder.length)}`);
   const findUnused = () =>
-    new Set(headers.protectedPaths).difference(new Set(names.values().filter(isMeant).flatMap(rulesOf)));
+    new Set(headers.protectedPaths.filter((path) => !headers.isRedundant(path))).difference(
+      new Set(names.values().filter(isMeant).flatMap(rulesOf)),
+    );
   const lacking = [...findUnused()].map((path) => folder + fixedStartOf(path));
   const inRing = lacking.length === 0 ? [] : await remote.ask((client) => listStarts(client, lacking));
   for (const name of inRing) if (!gone.has(name)) names.add(name);
@@ -161,13 +160,13 @@ async function findGaps(remote: Remote, { headers, folder, files, gone }: Upload
     }
     if (path === "/*") {
       // All files are exempt, and this one is for later files.
-      if (names.values().some(isMeant)) return [];
+      if (hasStartPage || names.values().some(isMeant)) return [];
       return "protects no file: its folder has no others. If its pages have moved, move it to their folder";
     }
     const meant = findMeantAmong(fixedStartOf(path), names.values().map((name) => name.slice(folder.length)));
     return `protects no file: ${path} matches none${meant === undefined ? "" : `; did you mean /${meant}?`}`;
   });
-  const pages = names.values().filter((name) => pageEnd.test(name) && ruleOf(name) !== undefined);
+  const pages = names.values().filter((name) => isPage({ name }) && ruleOf(name) !== undefined);
   const passwordOf = readPasswords(files);
   const twins = twinsOf([...pages], names).filter((name) => passwordOf(name) === undefined);
   if (twins.length === 0) return gaps;
@@ -180,7 +179,7 @@ async function findGaps(remote: Remote, { headers, folder, files, gone }: Upload
 
 /**
  * The end of the sentence about the files that belong to the pages of a folder, but lie outside it. Next and Astro can
- * write the start page of `members/` as `members.html`, which no rule in `members/_headers` reaches.
+ * write the start page of `members/` as `members.html`. `members/_headers` protects it only if no outer rule does.
  */
 async function findOuterGaps(
   remote: Remote,
@@ -191,9 +190,9 @@ async function findOuterGaps(
   const inRing = await remote.ask((client) => listStarts(client, [stem]));
   const names = new Set([...files.map(({ name }) => name.normalize()), ...inRing.filter((name) => !gone.has(name))]);
   const usersAt = (page: string) =>
-    headers.protectionOf(page.startsWith(folder) ? page.slice(folder.length - 1) : "/")?.users;
+    headers.protectionOf(page.startsWith(folder) ? page.slice(folder.length - 1) : startPagePath)?.users;
   const pages = [...names].filter((name) =>
-    (name.startsWith(folder) || name === `${stem}html`) && pageEnd.test(name) && usersAt(name)
+    (name.startsWith(folder) || name === pageBeside(folder)) && isPage({ name }) && usersAt(name)
   );
   const outside = [...pages, ...twinsOf(pages, names)].filter((name) => !name.startsWith(folder));
   if (outside.length === 0) return [];
@@ -203,8 +202,11 @@ async function findOuterGaps(
     ...files,
   ]);
   const members = new Set(pages.flatMap((page) => usersAt(page) ?? []));
+  // A server of the last release shows that page to everybody.
+  const isUpgraded = findUpgradeNeed((await remote.status()).members) === undefined;
   const missed = shown.filter((name) => {
     const guard = rules.passwordOf(name);
+    if (guard?.isBeside && !isUpgraded) return true;
     return !hasOwnRule(name, rules) && (guard === undefined || usersOf(guard).some((user) => !members.has(user)));
   });
   const [first] = missed;
@@ -227,16 +229,8 @@ function hasOwnRule(name: string, rules: PasswordRules): boolean {
 
 /** The files among `names` that have the data of these pages. */
 function twinsOf(pages: readonly string[], names: ReadonlySet<string>): readonly string[] {
-  const addresses = new Set(pages.map((name) => `/${name}`.replace(pageEnd, "")));
-  return [...names].filter((name) =>
-    dataEnd.test(name) && addresses.has(`/${name.replace(dataFolders, "")}`.replace(dataEnd, ""))
-  );
-}
-
-/** The decoded path of a rule up to its first placeholder, without the slash at its beginning. */
-export function fixedStartOf(path: string): string {
-  const [start = ""] = path.split(/\*|(?<=\/):/, 1);
-  return decodeURIComponent(start.slice(1)).normalize();
+  const known = new Set(pages);
+  return [...names].filter((name) => pagesOfData(name).some((page) => known.has(page)));
 }
 
 /** The first names in the ring that a rule with one of these fixed starts may match, and their twins. */

@@ -1,12 +1,12 @@
-/** A club's site has a password for `members/`. Of twenty harmless things that it does, only the launch is refused. */
+/** A club's site has a password for `members/`. Of twenty harmless things that it does, seven need `! Basic-Auth`. */
 import { assertEquals } from "@std/assert";
 import { Owner, testAsOwner } from "../../cli/owner.ts";
 import { useTerminal } from "../../cli/terminal.ts";
 import { ip, Ring } from "../ring.ts";
-import { fill, statusesOf } from "./site_ring.ts";
+import { atPage, statusesOf } from "./site_ring.ts";
 
 /** Changes of the local site, which is then deployed; a command; or anything else. */
-type Step = Readonly<Record<string, string | undefined>> | string | ((owner: Owner) => Promise<void>);
+type Step = Readonly<Record<string, string | undefined>> | string | ((owner: Owner) => Promise<number | void>);
 
 const ruleFor = (path: string, login = "club:oars") => `${path}\n  Basic-Auth: ${login}\n`;
 const rule = ruleFor("/members/*");
@@ -67,7 +67,7 @@ const actions: readonly (readonly [string, readonly Step[], Readonly<Record<stri
     ],
     { "/news/a.jpg": 200 },
   ],
-  ["launches", [{ "_headers": rule + ruleFor("/*") }, { "_headers": rule }], { "/": 401 }],
+  ["launches", [{ "_headers": rule + ruleFor("/*") }, { "_headers": rule }], { "/": 200 }],
   [
     "brings a form back under a new name",
     [{ "form.pdf": gone, "members/form.pdf": "form" }, { "join.pdf": "form" }],
@@ -77,7 +77,9 @@ const actions: readonly (readonly [string, readonly Step[], Readonly<Record<stri
   ["empties the area for the winter", [{ "members": gone, "winter.html": "closed" }], { "/winter": 200 }],
   [
     "uploads a PDF to both parts, members first",
-    [(owner) => fill(owner, { "www/members/a.pdf": "new", "www/news/a.pdf": "new" })],
+    ["members", "news"].map((folder) => async (owner) =>
+      (await atPage(owner, `PUT /www/${folder}/a.pdf`, { body: "new" })).status < 300 ? 0 : 1
+    ),
     { "/news/a.pdf": 200 },
   ],
 ];
@@ -91,18 +93,33 @@ async function restoreElsewhere({ home, secret }: Owner): Promise<void> {
 
 /** Takes a step, and returns its exit code. */
 async function take(owner: Owner, step: Step): Promise<number> {
-  if (typeof step === "function") return await step(owner).then(() => 0);
+  if (typeof step === "function") return await step(owner).then((code) => code ?? 0);
   if (typeof step === "string") return (await owner.run(step)).exitCode;
   for (const [name, text] of Object.entries(step)) owner.save({ [`site/${name}`]: text });
   return await take(owner, "sync ~/site/");
 }
 
+/** The actions that look like a slip, and the path for which the club writes `! Basic-Auth`. */
+const consents: Readonly<Record<string, string>> = {
+  "makes a members' page public": "/about",
+  "uses a members' photo in an article": "/news/*",
+  "archives minutes": "/archive/*",
+  "launches": "/*",
+  "brings a form back under a new name": "/join.pdf",
+  "empties the area for the winter": "/winter",
+  "uploads a PDF to both parts, members first": "/news/*",
+};
+
 for (const [action, steps, statuses] of actions) {
-  const isRefused = action === "launches";
-  testAsOwner(`a club that ${action} is ${isRefused ? "refused" : "neither refused nor asked"}`, async (owner) => {
+  const path = consents[action];
+  testAsOwner(`a club that ${action} ${path ? "has to consent" : "is neither refused nor asked"}`, async (owner) => {
     using terminal = useTerminal(false);
     for (const step of [site, ...steps]) {
-      assertEquals(await take(owner, step), isRefused && step === steps.at(-1) ? 1 : 0);
+      const isRefused = path !== undefined && step === steps.at(-1);
+      assertEquals(await take(owner, step), isRefused ? 1 : 0);
+      if (!isRefused) continue;
+      assertEquals(await take(owner, { "_headers": `${rule}${path}\n  ! Basic-Auth\n` }), 0);
+      if (typeof step === "function") assertEquals(await take(owner, step), 0);
     }
     const expected = { "/members/": 401, ...statuses };
     assertEquals(await statusesOf(owner, ...Object.keys(expected)), Object.values(expected));

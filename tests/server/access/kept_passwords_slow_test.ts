@@ -59,19 +59,21 @@ const publications: Record<string, Record<string, string | undefined>> = {
   },
   "moves a draft to a new folder": { "site/members/b.txt": undefined, "site/news/b.txt": "b" },
   "archives the previous issue": { "site/members/a.txt": "2", "site/members/b.txt": "3", "site/2026/may.txt": "b" },
-  "adds a section with the same names": {
-    "site/members/a.txt": "2",
-    "site/members/b.txt": "3",
-    "site/news/a.txt": "4",
-    "site/news/b.txt": "5",
-  },
 };
 
+testAsOwner("a deploy that adds a section with the names of a protected one goes live", async (owner) => {
+  await deploy(owner, { ...site, "site/members/b.txt": "b" });
+  await deploy(owner, { "site/members/a.txt": "2", "site/news/a.txt": "4", "site/news/b.txt": "5" });
+  assertEquals(await statusesOf(owner, "/members/a.txt", "/news/b.txt"), [401, 200]);
+});
+
 for (const [what, texts] of Object.entries(publications)) {
-  testAsOwner(`a deploy that ${what} goes live`, async (owner) => {
+  testAsOwner(`a deploy that ${what} goes live only with consent`, async (owner) => {
     await deploy(owner, { ...site, "site/members/b.txt": "b", "site/posts/first.txt": "first" });
-    await deploy(owner, texts);
+    assertStringIncludes(await deploy(owner, texts), lost);
     const published = Object.keys(texts).at(-1)?.slice("site".length) ?? "";
+    assertEquals(await statusesOf(owner, published), [404]);
+    await deploy(owner, { "site/_headers": rules + consentFor(published) });
     assertEquals(await statusesOf(owner, "/members/a.txt", published), [401, 200]);
   });
 }
@@ -239,7 +241,8 @@ for (const top of ["", "members/"]) {
   testAsOwner(`a bucket that is mounted in the site keeps the password of www/${top}_headers`, async (owner) => {
     await using store = await openStore();
     const folder = "www/members/films/";
-    await deploy(owner, { "site/index.html": "start", [`site/${top}_headers`]: rulesFor(top ? "/*" : "/members/*") });
+    await deploy(owner, { "site/index.html": "start" });
+    await deploy(owner, { [`site/${top}_headers`]: rulesFor(top ? "/*" : "/members/*") });
     await owner.context().ask((client) => mountFolder({ client, store }, { folder, prefix: "", secret: owner.secret }));
     await fill(owner, { [`${folder}a.mp4`]: "film" });
     owner.save({ [`site/${top}_headers`]: undefined });

@@ -43,7 +43,7 @@ const withoutMembers = {
 };
 const club = { ...withoutMembers, "club/list.html": "addresses", "club/logo.png": "logo" };
 const team = { "team/a.html": "plans", "team/_headers": rule("/*"), ".ringignore": "_*" };
-const [renamed, outer, ignored] = ["does not cover it", "first write the outer logins into it", "!_headers"];
+const [renamed, outer, ignored] = ["only in protected files", "first write the outer logins into it", "!_headers"];
 
 /** Each slip with a text of its refusal, and the change that the refusal advises. */
 const slips: Readonly<Record<string, readonly [slip: Texts, refusal: string, remedy: Texts]>> = {
@@ -55,8 +55,19 @@ const slips: Readonly<Record<string, readonly [slip: Texts, refusal: string, rem
   ],
   "renames a folder, and edits all its files": [
     { ...withoutMembers, "club/list.html": "1", "club/logo.png": "2", "club/empty.txt": "3" },
-    renamed,
+    "loses its last page",
     { "club/_headers": rule("/*") },
+  ],
+  "copies a page": [{ "list.html": "addresses" }, renamed, { "_headers": top + consent("/list.html") }],
+  "moves one page out of its folder": [
+    { "members/list.html": undefined, "list.html": "addresses" },
+    renamed,
+    { "_headers": top + consent("/list.html") },
+  ],
+  "adds an inner folder with a mistyped rule": [
+    { "_headers": top + rule("/members/Heads/*", grace), "members/heads/pay.html": "bonus" },
+    "/members/Heads/* in",
+    { "_headers": top + rule("/members/heads/*", grace) },
   ],
   "moves the last page over a public one": [
     { "staff/index.html": undefined, "index.html": "rota" },
@@ -89,18 +100,20 @@ const slips: Readonly<Record<string, readonly [slip: Texts, refusal: string, rem
   ],
 };
 
+const ended = { "members": undefined, "_headers": undefined };
+
 /** Changes that only look like a slip. */
 const harmless: Readonly<Record<string, Texts>> = {
-  "a rule for a future folder": { "_headers": top + rule("/future/*"), "news.html": "news" },
-  "a deleted members' area": { "members": undefined, "news/list.html": "news", "news/empty.txt": "" },
-  "a deleted area whose logo a new page has, too": { "members": undefined, "news/logo.png": "logo" },
-  "a deleted area whose logo moves": { "members": undefined, "logo.png": undefined, "img/logo.png": "logo" },
-  "a deleted area, and a new start page": { "staff/index.html": undefined, "blog/index.html": "blog" },
+  "a rule for a future folder": { "_headers": top + rule("/future/*"), "news.css": "news" },
+  "a deleted members' area": { ...ended, "news/list.html": "news", "news/empty.txt": "" },
+  "a deleted area whose rule stays": { "members": undefined, "index.html": "next" },
+  "a deleted area whose logo a new page has, too": { ...ended, "news/logo.png": "logo" },
+  "a deleted area whose logo moves": { ...ended, "logo.png": undefined, "img/logo.png": "logo" },
+  "a deleted area, and a new start page": { "staff": undefined, "blog/index.html": "blog" },
+  "a new page in the place of an area's last one": { ...withoutMembers, "members/new.html": "1", "news.html": "2" },
   "a rename with its rule": { ...club, "_headers": top.replace("/members/*", "/club/*") + rule("/members/*") },
   "a rename with its rule and new passwords": { ...club, "_headers": top + rule("/club/*", "ada:new") },
   "a rename inside the folder": { "members/list.html": undefined, "members/all.html": "addresses" },
-  "a copy of a page": { "list.html": "addresses" },
-  "one page that leaves its folder": { "members/list.html": undefined, "list.html": "addresses" },
   "new logins for an inner folder": { "staff/chiefs/_headers": rule("/*", `${grace} ${ada}`) },
   "an inner rule that moves to the top, with a new login": {
     "staff/chiefs/_headers": undefined,

@@ -36,51 +36,55 @@ testAsOwner("the dry run of a first deploy says what will have a password", asyn
 const outside = "does not reach files outside its folder";
 
 /** The files that a generator writes outside `members/`. */
-const outerFiles = [["members.html", "members.txt"], ["_next/data/x1/members/a.json"], [
-  "page-data/members/a/page-data.json",
-]];
+const outerFiles = [
+  ["members.txt", "members.html"],
+  ["_next/data/x1/members/a.json"],
+  ["page-data/members/a/page-data.json"],
+] as const;
 
 for (const command of ["sync ~/site/", "put ~/site/ --to www/"]) {
   for (const names of outerFiles) {
+    const [name] = names;
+    const files = Object.fromEntries(names.map((name) => [name, `text of ${name}`]));
     testAsOwner(
-      `${command} warns that members/_headers misses ${names[0]}, and its advice closes that`,
+      `${command} is refused as members/_headers misses ${name}, and its advice closes that`,
       async (owner) => {
-        let output = await deploy(owner, { ...site, ...Object.fromEntries(names.map((name) => [name, "a"])) }, command);
-        let rules = "";
-        for (const name of names) {
-          assertStringIncludes(output, `the text of its pages: "www/${name}"`);
-          const [, file = "", path = ""] = /a rule in www\/(\S+), such as (\S+),/.exec(output) ?? [];
-          output = await deploy(owner, { [file]: rules += ruleFor(path) }, command);
-          assertEquals(await statusesOf(owner, "/", "/members/a", `/${name}`), [200, 401, 401]);
-          assertEquals(await statusFor(owner, ["ada:secret", `/${name}`]), 200);
-        }
+        const [, path = "", file = ""] =
+          /Add (\S+) to www\/(\S+),/.exec(await deploy(owner, { ...site, ...files }, command)) ?? [];
+        assertEquals(await owner.names(), []);
+        const output = await deploy(owner, { [file]: ruleFor(path) }, command);
+        assertEquals(await statusesOf(owner, "/", "/members/a", `/${name}`), [200, 401, 401]);
+        assertEquals(await statusFor(owner, ["ada:secret", `/${name}`]), 200);
         assertEquals(output.includes(outside), false, output);
       },
     );
+
+    testAsOwner(`${command} only warns if ${name} is public already`, async (owner) => {
+      await deploy(owner, { ...site, ...files, "members/_headers": "" }, command);
+      const output = await deploy(owner, site, command);
+      assertStringIncludes(output, `the text of its pages: "www/${name}"`);
+      assertEquals(await statusesOf(owner, "/members/a", `/${name}`), [401, 200]);
+    });
   }
 }
 
-testAsOwner(
-  "a start page beside its folder is also found in the ring, behind other passwords, and at a launch",
-  async (owner) => {
-    const board = { "members/board.html": "b", "members/board/_headers": ruleFor("/*", "grace:hopper") };
-    const output = await deploy(owner, { ...site, ...board, "members.html": "m", "_headers": ruleFor("/*") });
-    assertStringIncludes(
-      output,
-      'pages: "www/members/board.html". Give each a rule in www/members/_headers, such as /board.html',
-    );
-    assertStringIncludes(await deploy(owner, { "_headers": "/*\n  ! Basic-Auth\n" }), 'pages: "www/members.html"');
-    assertStringIncludes(await deploy(owner, {}, "put ~/site/members/_headers --to www/members/"), outside);
-    const meant = await deploy(owner, { "_headers": "/members.html\n  ! Basic-Auth\n" });
-    assertEquals(meant.includes('pages: "www/members.html"'), false, meant);
-    assertEquals(await statusesOf(owner, "/members", "/members/", "/members/a"), [200, 401, 401]);
-  },
-);
+testAsOwner("a deploy warns of a start page beside its folder that outer logins open", async (owner) => {
+  const board = { "members/board.html": "b", "members/board/_headers": ruleFor("/*", "grace:hopper") };
+  assertStringIncludes(
+    await deploy(owner, { ...site, ...board }),
+    'pages: "www/members/board.html". Give each a rule in www/members/_headers, such as /board.html',
+  );
+  assertEquals(await statusFor(owner, ["grace:hopper", "/members/board.html"]), 401);
+  assertStringIncludes(await deploy(owner, {}, "put ~/site/members/board/_headers --to www/members/board/"), outside);
+  const meant = await deploy(owner, { "members/_headers": ruleFor("/*") + ruleFor("/board.html", "grace:hopper") });
+  assertEquals(meant.includes(outside), false, meant);
+});
 
 testAsOwner("a deploy warns of a _headers that its renamed pages have left behind", async (owner) => {
   await deploy(owner, site);
   const renamed = { "members/a.html": undefined, "members/_headers.gz": "", "club/a.html": "edited" };
   assertStringIncludes(await deploy(owner, renamed), "protects no file: its folder has no others");
+  assertEquals(await statusesOf(owner, "/club/a"), [404]);
   await deploy(owner, {
     "members": undefined,
     "club/_headers": ruleFor("/*"),
@@ -91,6 +95,7 @@ testAsOwner("a deploy warns of a _headers that its renamed pages have left behin
 
 /** Changes of the deployed site, and the command if it is no plain deploy. */
 const harmless: Readonly<Record<string, readonly [Texts, string?]>> = {
+  "a start page beside its folder": [{ "members.html": "m" }],
   "a picture with the folder's name": [{ "members.png": "" }],
   "pages with similar names": [{ "membership.html": "", "members.old.html": "", "news/members.html": "" }],
   "data without a start page": [{ "members.json": "" }],

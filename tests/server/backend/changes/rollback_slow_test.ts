@@ -225,7 +225,12 @@ function testApart(name: string, { site, sides, check, isForgetful }: Apart): vo
   });
 }
 
-for (const [what, headers] of [["deleted", {}], ["edited", { _headers: password("/club/*") }]] as const) {
+for (
+  const [what, headers] of [["deleted", {}], ["edited", {
+    "_headers": password("/club/*"),
+    "club/a.txt": "club",
+  }]] as const
+) {
   const site = { "index.html": "1", "m/a.txt": "a", "_headers": password("/m/*") };
   testApart(`the newest deploy wins, and a put keeps its password although the winner has ${what} _headers`, {
     site,
