@@ -1,14 +1,22 @@
 /**
  * The model of the promise "no write opens what has a password, unless `_headers` says so". It demands the refusal
  * of such a write, and allows no other.
+ *
+ * An uploaded document is opened if its site has its content only under a password, or if a password is idle. The usual
+ * names of a history have no page beside its folder, and no data of a page: `steps/slipped_deploy.ts` has those.
  */
 import type { Exception } from "./exceptions.ts";
 import { type Files, type Intent, type Model, PlaceRules, type Write } from "./model.ts";
-import { type Content, isWithin, leafOf, mountedFolder, openedBy, parentOf, passwordIn } from "./names.ts";
+import { asset, type Content, isWithin, leafOf, mountedFolder, openedBy, parentOf, passwordIn } from "./names.ts";
 import type { RingPrivacy } from "./ring_privacy.ts";
 import type { View } from "./view.ts";
 
 type File = { readonly content: Content; readonly isData?: boolean };
+
+/** Whether a file is no script, and has no rules. */
+function isDocument(name: string): boolean {
+  return ![asset, "_headers", "_redirects"].includes(leafOf(name));
+}
 
 /** The files that only a password keeps from visitors, or nothing, at one moment. */
 class PublicFiles {
@@ -43,6 +51,27 @@ class PublicFiles {
     return was.site !== now.site || folderIn(before) !== folderIn(this);
   }
 
+  /** The files in the site of a name that have a content under a password; none if everybody reads it there. */
+  protectedCopies(name: string, content: Content | undefined): string[] {
+    const site = this.#site && name.slice(0, name.indexOf("/") + 1);
+    const copies = [...this.files].filter(([other, file]) =>
+      file.content === content && isWithin(other, site) && !other.startsWith(mountedFolder)
+    ).map(([other]) => other);
+    return copies.every((other) => this.hasPassword(other)) ? copies : [];
+  }
+
+  /** The passwords, each with the folder of its `_headers`, the folder that it names, and the files that it matches. */
+  get passwords(): { top: string; folder: string; matches: string[] }[] {
+    return [...this.#all].flatMap(([headers, { content }]) => {
+      const [top, folder] = [parentOf(headers), passwordIn(content)?.folder];
+      if (folder === undefined || !this.#rules.hasPasswords(headers)) return [];
+      const matches = [...this.#all.keys()].filter((name) =>
+        !leafOf(name).startsWith("_") && this.#rules.nearestPassword(name, this.#site)?.site === top
+      );
+      return { top, folder, matches };
+    });
+  }
+
   /** The files that everybody reads. */
   get open(): (readonly [string, Content])[] {
     return [...this.files].filter(([name]) => !this.hasPassword(name)).map(([name, { content }]) => [name, content]);
@@ -59,6 +88,33 @@ class PublicFiles {
       return isWithin(address, top) && isWithin(`${address}/`, top + folder);
     });
   }
+}
+
+/** Whether a step uploads protected content to other readers, or a document while a password is idle. */
+function mayOpenUpload(writes: readonly Write[], { before, after }: Record<"before" | "after", PublicFiles>): boolean {
+  const uploads = writes.filter(({ name, content, source, isUploaded }) =>
+    content !== undefined && (!source || isUploaded) && after.files.has(name)
+  );
+  const isWritten = (name: string) => writes.some((write) => write.name === name);
+  const repeats = ({ name, content }: Write) =>
+    before.protectedCopies(name, content).some((copy) => !after.hasPassword(name) || isWritten(copy));
+  if (uploads.some(repeats)) return true;
+  const documents = uploads.map(({ name }) => name).filter(isDocument);
+  const open = documents.filter((name) => !after.hasPassword(name));
+  const earlier = before.passwords;
+  return after.passwords.some(({ top, folder, matches }) => {
+    const was = earlier.find((other) => other.top === top && other.folder === folder);
+    const repeatsFolder = folder !== "" && `/${top}`.endsWith(`/${folder}`);
+    if (matches.length === 0 && was === undefined && open.length > 0) return true;
+    if (matches.length === 0 && repeatsFolder && documents.some((name) => isWithin(name, top))) return true;
+    const lost = was?.matches.filter((name) => isDocument(name) && !after.files.has(name)) ?? [];
+    const isPage = (name: string) => name.endsWith(".html");
+    const left = matches.filter((name) =>
+      (lost.some(isPage) ? isPage(name) : isDocument(name)) &&
+      !(name === `${top}${folder}index.html` && isWritten(name))
+    );
+    return lost.length > 0 && left.length === 0 && documents.some((name) => !before.files.has(name));
+  });
 }
 
 /** The model before a step. */
@@ -103,11 +159,7 @@ export class KeptPasswords {
     const hasConsent = writes.every((write) => leafOf(write.name) !== "_headers" || isConsent(write));
     if (!hasConsent && open.some((name) => leafOf(name) !== "_headers" && before.hasPassword(name))) return true;
     if (after.files.keys().some((name) => after.hasFallenBack(name, before))) return true;
-    // An upload with the content of a deleted file is a rename.
-    const deleted = [...before.files].filter(([name]) => !files.has(name) && before.hasPassword(name));
-    if (writes.some(({ content, source }) => !source && deleted.some(([, old]) => old.content === content))) {
-      return true;
-    }
+    if (mayOpenUpload(writes, { before, after })) return true;
     const hadPassword = ({ source }: Write) =>
       source !== undefined &&
       (before.hasPassword(source.name) || this.#hadPassword.has(`${source.name} ${source.content}`));
@@ -165,6 +217,15 @@ export class KeptPasswords {
       if (isLost && !isLater && !mayOpen) yield `${name} has lost its password`;
       if (before.files.get(name)?.content === content) continue;
       const { source, isUploaded } = writes.findLast((write) => write.name === name && write.content === content) ?? {};
+      // The folder of another deploy is another site. Programs that write file by file may delete the copy first.
+      const isKept = (copy: string) =>
+        isWithin(name, /^deploy (.*)/.exec(earlier.files.get(copy)?.putBy ?? "")?.[1] ?? "") &&
+        (kind === "sync" || model.files.get(copy)?.content === content);
+      const isRepeated = source === undefined && kind !== "race" && isDocument(name) &&
+        before.protectedCopies(name, content).some(isKept) && !before.open.some(([, other]) => other === content);
+      if (isRepeated && !after.hasConsent(name, { wasOwn: false })) {
+        yield `everybody reads ${content} at ${name}, which the site had only under a password`;
+      }
       if (source === undefined || isUploaded) continue;
       const isSource = ({ name, stamp }: { name: string; stamp: string }) =>
         name === source.name && stamp === source.stamp;

@@ -196,6 +196,7 @@ await loadPart({
   "tests/files/photos/held_back_test.ts": () => import("../files/photos/held_back_test.ts"),
   "tests/files/photos/zip_test.ts": () => import("../files/photos/zip_test.ts"),
   "tests/files/site/manual_rules_test.ts": () => import("../files/site/manual_rules_test.ts"),
+  "tests/files/site/mistyped_paths_test.ts": () => import("../files/site/mistyped_paths_test.ts"),
   "tests/files/site/redirects_test.ts": () => import("../files/site/redirects_test.ts"),
   "tests/files/site/site_headers_test.ts": () => import("../files/site/site_headers_test.ts"),
   "tests/files/site/unusable_rules_test.ts": () => import("../files/site/unusable_rules_test.ts"),
