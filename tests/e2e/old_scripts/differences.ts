@@ -11,12 +11,23 @@ export type Patch = readonly [file: string, from: string | RegExp, to: string];
 interface Difference {
   /** In the words of docs/changelog.md, which says what to type. */
   readonly what: string;
-  readonly reason: "wrong result" | "leak" | "loss" | "now a success";
-  /** The command of a scene, and the facts that it has to give now. */
+  readonly reason: "wrong result" | "leak" | "loss" | "now a success" | "not in the manual";
+  /** The command of a scene, and the facts that it has to give now; `undefined` for one that it lacks. */
   readonly command?: string;
-  readonly now?: Facts;
+  readonly now?: Partial<Facts>;
   /** The upgrade step, or the new expectation of an old test. */
   readonly patch?: Patch;
 }
 
-export const differences: readonly Difference[] = [];
+/** The fields of `ring status --json` that were always `true`. */
+export const constantFields: readonly string[] = (
+  "bin changes changesFolders judges keepsPrivate keepsSite lines mirrors namesGains namesObjects packs pieces " +
+  "undoesForKeys bodies expectsBackups knowsComputers listsAccess listsMarked"
+).split(" ");
+
+export const differences: readonly Difference[] = [{
+  what: "`ring status --json` lacks `older` and the fields that were always `true`",
+  reason: "not in the manual",
+  command: "ring status",
+  now: Object.fromEntries([...constantFields, "older.length"].map((name) => [`.${name}`, undefined])),
+}];

@@ -42,7 +42,7 @@ function leavesOf(value: unknown, path: string): (readonly [path: string, value:
 }
 
 /** A line for each expected fact that is missing or different. New facts are allowed. */
-export function compareFacts(expected: Facts, found: Facts): string[] {
+export function compareFacts(expected: Partial<Facts>, found: Facts): string[] {
   return Object.entries(expected).filter(([name, value]) => found[name] !== value)
     .map(([name, value]) => `${name} should be ${value}, and is ${found[name] ?? "missing"}`);
 }

@@ -3,16 +3,12 @@
  * released program, and today's program has to offer at least the same.
  */
 import { assert, assertEquals } from "@std/assert";
+import { constantFields } from "../old_scripts/differences.ts";
 import { type Machine, type ServerProcess, waitForRing } from "../ring_process.ts";
 import { putOverWeb, webUrl } from "../web_front.ts";
 import { testReleases } from "./release.ts";
 
-/** The fields of `ring status --json` that were constant. The changelog lists their removal. */
-const removedFields = new Set(
-  ("bin changes changesFolders judges keepsPrivate keepsSite lines mirrors namesGains namesObjects packs pieces " +
-    "undoesForKeys bodies expectsBackups knowsComputers listsAccess listsMarked").split(" ")
-    .map((name) => `.${name} boolean`),
-);
+const removedFields = new Set(constantFields.map((name) => `.${name} boolean`));
 
 testReleases("every flag and exit code of a release still exists", async (machine, { program }) => {
   for (const topic of [[], ["server"], ["client"]]) {

@@ -28,6 +28,7 @@ async function unpackRing(machine: Machine, { release, description }: { release:
   await unpack(folder, { directory: machine.directory, release });
   const notes: RingNotes = JSON.parse(await Deno.readTextFile(machine.path(folder, "notes.json")));
   const [now, belongings] = [notes.madeAt + 60_000, new Belongings(machine, notes.belongings)];
+  belongings.aheadMs = now - Date.now();
   const today = { program: await programAt(machine, now) };
   const last = { program: await programAt(machine, now, { source: await sharedProgram() }) };
   return { ...notes, belongings, flags: ["--data", `${folder}/data`, ...notes.flags], today, last };
@@ -58,7 +59,7 @@ testReleasedData("an old site stays online when its server joins an empty one", 
   // Reading stores no default.
   await replacement.run("list");
   assertEquals(await replacement.findOpen(), []);
-  const old = await belongings.start(["--data", data, "--port", "4044", "--prev-port", "4043"], today);
+  const old = await belongings.start(["--data", data, "--port", "4044", "--prev-port", "4043", "--merge"], today);
   await replacement.waitForSameFiles(old);
   for (const ring of [replacement, old]) assertEquals(await compareReaders(ring, before), []);
   await replacement.put("new.html");

@@ -29,6 +29,8 @@ export class Belongings {
   /** The addresses of share links, by their queries. */
   readonly links: Map<string, string>;
   readonly secret: string | undefined;
+  /** How far the clocks of its servers are ahead, in milliseconds. A signature of S3 needs their time. */
+  aheadMs = 0;
 
   constructor(readonly machine: Machine, { secret, names, logins, links }: SavedBelongings) {
     [this.secret, this.names, this.logins, this.links] = [secret, new Set(names), new Set(logins), new Map(links)];
@@ -99,7 +101,8 @@ export class Access {
   /** Makes a bucket, or an object if the name has a slash. */
   async putOverS3(name: string, headers = {}): Promise<void> {
     const call = name.includes("/") ? { target: this.#note(name), body: name } : { target: `/${name}` };
-    const request = signedRequest({ method: "PUT", ...call, headers }, { secretKey: this.belongings.secret ?? "" });
+    const { secret: secretKey = "", aheadMs } = this.belongings;
+    const request = signedRequest({ method: "PUT", ...call, headers }, { secretKey, at: Date.now() + aheadMs });
     await this.send(request, this.#origins.site);
   }
 

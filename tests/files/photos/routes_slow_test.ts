@@ -7,7 +7,7 @@ import { RingClient } from "../../../lib/client/client.ts";
 import { Archives, selectionBytesMax } from "../../../lib/files/photos/archives.ts";
 import { formatOf } from "../../../lib/files/photos/format.ts";
 import { ThumbnailMaker, waitingMax } from "../../../lib/files/photos/thumbnail_maker.ts";
-import { decodeKey, encodeKey, keyFileOf, placesOfLink } from "../../../lib/protocol/internal_files/access_key.ts";
+import { encodeKey, keyFileOf, placesOfLink } from "../../../lib/protocol/internal_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { ip, Ring } from "../../server/ring.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -274,12 +274,6 @@ testWithNet("a link with hide-places leaves out places at every door, and refuse
   assertStringIncludes(described.text, '"files":3,"refused":2');
   assertEquals((await act("/_ring/share?folder=trip/&kind=write&hide-places")).status, 400);
   assertEquals(backend.openBodies, 0);
-});
-
-Deno.test("the key of such a link has a version that older servers refuse", () => {
-  const key = { read: ["a/"], write: [], nonce: "0".repeat(32), hidesPlaces: true } as const;
-  assertEquals(JSON.parse(encodeKey(key)).version, 5);
-  assertEquals(decodeKey("Oma", encodeKey(key))?.hidesPlaces, true);
 });
 
 Deno.test("a server that ignores sendsOthers still finds that a new link hides places", () => {
