@@ -9,6 +9,7 @@ import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 import { readRingFolder } from "../flags/ring_names.ts";
+import { noteLastCommand } from "../history/last_command.ts";
 import { columns } from "../output.ts";
 import { previewNameOf } from "./preview_name.ts";
 import { isHashStart, previewHeader, previewInUrl, previewUrls } from "./publish.ts";
@@ -85,6 +86,7 @@ async function endPreviews(context: CommandContext, given: GivenFlags): Promise<
       name !== undefined && name === preview.name && folder === preview.folder && made <= preview.made;
     for (const one of [preview, ...previews.filter(isEarlier)]) ended.add(one);
   }
+  await noteLastCommand(context, `deploys end ${word}`);
   for (const { id, folder } of ended) context.print(`ended the preview ${previewId(id)} of ${folder || "/"}`);
   return { json: { ended: [...ended].map(({ id }) => previewId(id)) } };
 }

@@ -6,6 +6,7 @@ import { parseFlags } from "../../../lib/cli/flags/parse_flags.ts";
 import { labelOf } from "../../../lib/protocol/records/deploy_names.ts";
 import { ServerBackend } from "../../../lib/server/backend/backend.ts";
 import { replaceMethod } from "../../server/double.ts";
+import { Laptop } from "../access/laptop.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 import { sync, visit } from "./deployed_site.ts";
 
@@ -36,6 +37,7 @@ testAsOwner("ring deploys end takes an ID, a URL or a name, and ends the earlier
   assertEquals((await owner.run("deploys end fix/a")).json, { ended: [newer.id, older.id] });
   for (const server of [0, 1]) assertEquals(await readAll(server), [410, 410, 410, 410, "5"]);
   assertEquals(await listed(owner), [other.id]);
+  await assertRejects(() => owner.run("undo"), Error, '"deploys end fix/a", which cannot be undone');
   await assertRejects(() => owner.run(`publish ${one.id}`), Error, "was ended");
   await assertRejects(() => owner.run("deploys end fix/a"), Error, "There is no preview");
   const again = await preview(owner, "6", " --name fix/a");
@@ -57,6 +59,19 @@ testAsOwner("a key ends the previews of its folder, and its own end with it", as
   await owner.run("key remove ci");
   await owner.addKey({ name: "ci", read: [], write: ["www/"] });
   assertEquals([await two.read(), await owners.read(), await listed(owner)], [410, "0", [owners.id]]);
+});
+
+testAsOwner("the previews of a computer end when it is forgotten, also at a server that joins later", async (owner) => {
+  await sync(owner, live);
+  const owners = await preview(owner, "0");
+  const laptop = await Laptop.join(owner, "laptop");
+  owner.save({ "site/news/draft.txt": "1" });
+  const { header } = JSON.parse(await laptop.type("sync ~/site/ --preview --json"));
+  const read = async (server: number) => (await visit(owner, "news/draft.txt", { header, server }))[0];
+  assertEquals(await read(0), "1");
+  await owner.run("forget laptop");
+  await owner.ring.add();
+  assertEquals([await read(0), await read(1), await owners.read(), await listed(owner)], [410, 410, "0", [owners.id]]);
 });
 
 testAsOwner("a preview is not ended while a server of the last release would go on showing it", async (owner) => {

@@ -46,6 +46,8 @@ testOnMachine("a key works at every server until it is removed", async (machine)
   const published = await deploy("publish", JSON.parse(preview.stdout).id);
   assertEquals(published.code, 0, published.stderr);
   assertMatch((await deploy("deploys")).stdout, /^\w{10} .* ada +photos\/ +live +publish /);
+  await deploy("sync", "site/", "--to", "photos/", "--preview", "--name", "fix/menu");
+  assertMatch((await deploy("deploys", "end", "fix/menu")).stdout, /^ended the preview \w{12} of photos\/\n$/);
   assertMatch((await first.runClient(["--log", ...flags])).stdout, / ada .* sync site\//);
   // Without the variable, the key of `ring join` is used.
   const env = { XDG_CONFIG_HOME: machine.path("config") };
