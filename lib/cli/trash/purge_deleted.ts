@@ -18,7 +18,9 @@ import { findPlace, readTrash } from "./read_trash.ts";
 export async function purgeDeleted(context: CommandContext, { name, yes, dryRun }: PurgeOptions): Promise<Outcome> {
   context.beginCommand(`purge ${name} --deleted`);
   const prefix = await context.askPast((client) => findPlace(client, name));
-  let result = await emptyAll(context, { prefix, totalFiles: Infinity });
+  const isFolder = prefix === "" || prefix.endsWith("/");
+  const place = { prefix, ...(!isFolder && { byName: true } as const) };
+  let result = await emptyAll(context, { ...place, totalFiles: Infinity });
   const { others } = await readTrash(context, { command: "purge", prefix });
   const endedDeploys = await warnOfEnding(context, result.deploys);
   // Files that are deleted during the question stay in the trash.
@@ -26,10 +28,10 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
   if (upTo !== undefined && !dryRun) {
     const names = result.purged.filter(({ isEarlier }) => !isEarlier).map(({ name }) => name);
     const count = result.purged.flatMap(sizesOfPurged).length;
-    if (!yes && count > 0 && (prefix === "" || prefix.endsWith("/") || count > names.length)) {
+    if (!yes && count > 0 && (isFolder || count > names.length)) {
       confirmDeletion(`${countDeleted(count)}${namesText(names)} with all older versions, permanently`, "purged");
     }
-    result = await emptyAll(context, { prefix, upTo, totalFiles: result.purged.length });
+    result = await emptyAll(context, { ...place, upTo, totalFiles: result.purged.length });
     await noteLastCommand(context, `purge ${name} --deleted`);
   }
   const { purged, skipped } = result;

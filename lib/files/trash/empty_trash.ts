@@ -60,7 +60,9 @@ export async function emptyTrash(
     await turns.share();
   }
   const purges = pageByPosition(planned);
-  const ending = await findEnding(backend.past, { purged: purges.flatMap(({ purged }) => purged), deploys });
+  const isByName = request.byName === true;
+  const givenUp = isByName ? [] : purges.flatMap(({ purged }) => purged);
+  const ending = await findEnding(backend.past, { purged: givenUp, deploys });
   let failure: ErrorAnswer | undefined;
   await forEachFile(request.upTo === undefined ? [] : purges, async ({ purged }) => {
     for (const { name, stamp } of purged) {
@@ -68,6 +70,7 @@ export async function emptyTrash(
       const { status, error = "The ring has not confirmed the purge; try again" } = await markPurged(backend, {
         name,
         before: stamp,
+        isByName,
         keepsContent: request.older,
       });
       if (status >= 400) failure = { type: "ERROR", status, error };

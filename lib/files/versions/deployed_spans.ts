@@ -26,17 +26,14 @@ export function spansOf(records: readonly FileRecord[], before: Stamp = stampLas
   return spans;
 }
 
-/**
- * The spans for the mark of a purge, with those of the `mark` that it replaces. Without `before`, the owner purges the
- * file by its name.
- */
+/** The spans for the mark of a purge, with those of the `mark` that it replaces. */
 export function spansForMark(
   records: readonly FileRecord[],
-  { mark, before }: { readonly mark: FileRecord | undefined; readonly before: Stamp | undefined },
+  { mark, before, isByName }: { mark: FileRecord | undefined; before: Stamp | undefined; isByName: boolean },
 ): readonly DeployedSpan[] {
   const earlier = mark && factOf(mark, "deployed")?.map((span) => ({ until: purgedBefore(mark), ...span }));
   const spans = [...earlier ?? [], ...spansOf(records, before)].slice(-deployedSpansMax);
-  return before === undefined ? spans.map((span) => ({ ...span, isByName: true })) : spans;
+  return isByName ? spans.map((span) => ({ ...span, isByName })) : spans;
 }
 
 /** The span in which a deploy had the file, if it had it. */

@@ -105,7 +105,7 @@ export async function purgeFile(
   }
   const isKnown = backend.past.versions(item).some(({ deleted }) => !deleted);
   // Another server may have more space, and still have versions.
-  const marked = await markPurged(backend, { name: item });
+  const marked = await markPurged(backend, { name: item, isByName: true });
   if (marked.status >= 400) return { ...marked, type, item };
   if (!isKnown) {
     if (inPreview || await isPreviewed?.()) return { ...marked, type, item };
@@ -115,17 +115,18 @@ export async function purgeFile(
   if (answer.status >= 400 && answer.status !== 404) return { ...answer, type };
   const { linkNews, unreached } = answer;
   const news = { ...(linkNews && { linkNews }), ...(unreached && { unreached }) };
-  return { ...await markPurged(backend, { name: item }), type, item, ...news };
+  return { ...await markPurged(backend, { name: item, isByName: true }), type, item, ...news };
 }
 
 /** Marks a name as purged, in all its Unicode forms. With `before`, only its older records are purged. */
 export async function markPurged(
   backend: Files,
-  { name: item, before, keepsContent }:
-    & { readonly name: string; readonly before?: Stamp }
+  { name: item, before, isByName, keepsContent }:
+    & { readonly name: string; readonly before?: Stamp; readonly isByName: boolean }
     & Pick<Facts, "keepsContent">,
 ): Promise<FileAnswer> {
-  const deployed = spansForMark(backend.past.versions(item), { mark: backend.look(purgedFolder + item), before });
+  const mark = backend.look(purgedFolder + item);
+  const deployed = spansForMark(backend.past.versions(item), { mark, before, isByName });
   const more = withFacts(undefined, { purgesBefore: before, keepsContent, deployed });
   let answer: FileAnswer = { type: "PUT", item, status: 200 };
   for (const form of nameForms(item)) {
@@ -145,7 +146,8 @@ export function isPurgedSince(since: number, mark: Pick<FileRecord, "stamp" | "d
 
 /** Whether a mark is that of a purge by name or folder. Other marks have emptied the trash, or freed space. */
 export function isPurgedByName(mark: Pick<FileRecord, "more"> | undefined): boolean {
-  return mark !== undefined && factOf(mark, "purgesBefore") === undefined;
+  if (mark === undefined) return false;
+  return factOf(mark, "purgesBefore") === undefined || factOf(mark, "deployed")?.at(-1)?.isByName === true;
 }
 
 /**

@@ -39,6 +39,8 @@ export const trashRequests = {
     upTo: readStamp,
     /** Purges the older versions instead: each name keeps its last content, as a file or in the trash. */
     older: readTrue,
+    /** The owner has named one file, and does not just free space: a rollback leaves that file out. */
+    byName: readTrue,
     ...inCommand,
   }),
 };

@@ -56,6 +56,15 @@ testAsOwner("files that a deploy never had do not stop its rollback when they ar
   assertEquals(await visit(owner, " leak.txt later.png"), ["1", 404, 404]);
 });
 
+testAsOwner("a deleted file that is purged by its name is left out, also after the trash is emptied", async (owner) => {
+  const { id } = await sync(owner, first);
+  await sync(owner, second);
+  assertEquals((await owner.run("purge www/old.png --deleted")).json?.endedDeploys, []);
+  await owner.run("purge / --deleted --yes");
+  assertEquals((await owner.run(`publish ${id}`)).json?.purged, ["www/old.png"]);
+  assertEquals(await visit(owner, " old.png"), ["1", 404]);
+});
+
 testAsOwner("a deploy is live only while its files are in place, and can be published again", async (owner) => {
   const { id } = await sync(owner, { ...first, "leak.txt": "leak" });
   await owner.run("purge www/leak.txt");

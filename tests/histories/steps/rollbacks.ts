@@ -24,14 +24,14 @@ const [quotaBytes, filmBytes] = [200_000, 140_000];
 /** `back` counts deploys from the newest one. */
 type RollbackEvent =
   | readonly ["deploy", changed: Page, removed: Page]
-  | readonly ["put" | "delete" | "purge", Page]
+  | readonly ["put" | "delete" | "purge" | "purgeDeleted", Page]
   | readonly ["empty" | "older" | "gc" | "film"]
   | readonly ["rollback", via: "cli" | "page", back: number];
 
 function chooseEvent(dice: Dice): RollbackEvent {
   return dice.weighted<{ weight: number; event: RollbackEvent }>([
     { weight: 7, event: ["deploy", dice.pick(pages), dice.pick(pages)] },
-    { weight: 4, event: [dice.pick(["put", "delete", "purge"] as const), dice.pick(pages)] },
+    { weight: 4, event: [dice.pick(["put", "delete", "purge", "purgeDeleted"] as const), dice.pick(pages)] },
     { weight: 4, event: [dice.pick(["empty", "empty", "older", "gc", "film"] as const)] },
     { weight: 5, event: ["rollback", dice.oneOf("cli", "page"), dice.pick([0, 1, 1, 2, 3])] },
   ]).event;
@@ -110,6 +110,8 @@ class Site {
         await this.#run("purge", `www/${event[1]}`, "--yes");
         for (const version of this.#versions.get(event[1]) ?? []) version.fate = "purged";
         return void this.#live.delete(event[1]);
+      case "purgeDeleted":
+        return await this.#purgeDeleted(event[1]);
       case "empty":
       case "older":
         return await this.#freeSpace(event[0]);
@@ -149,6 +151,12 @@ class Site {
     for (const name of this.#live.keys()) if (!this.#build.has(name)) this.#live.delete(name);
     for (const [name, text] of this.#build) this.#write(name, { text, isOfSite: true });
     this.#addDeploy(undo);
+  }
+
+  async #purgeDeleted(name: Page): Promise<void> {
+    const result = await this.#require("purge", `www/${name}`, "--deleted", "--yes");
+    if (!result.isOk || JSON.parse(jsonIn(result)).files.length === 0) return;
+    for (const version of this.#versions.get(name) ?? []) version.fate = "purged";
   }
 
   async #freeSpace(kind: "empty" | "older"): Promise<void> {
