@@ -5,6 +5,7 @@ import { History } from "../../files/history/history.ts";
 import { ComputerKeeper } from "../access/computers/computer_keeper.ts";
 import { MirrorKeeper } from "../access/computers/mirror_keeper.ts";
 import { LinkEnds } from "../access/link_ends.ts";
+import { MarkedFiles } from "../access/marked_files.ts";
 import { PrivacyKeeper } from "../access/privacy_keeper.ts";
 import { Publications } from "../access/publications.ts";
 import { Revocations } from "../access/revocations.ts";
@@ -71,7 +72,8 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   const publications = new Publications(backend, domains);
   const rules = { permissions, publications, links, objects, revocations: new Revocations(backend, lower) };
   const lists = new ChangeLists(store, fetcher);
-  const siteChanges = new SiteChanges({ ...lower, ...rules, backend, privacyKeeper, lists });
+  const marked = new MarkedFiles(driver, activity);
+  const siteChanges = new SiteChanges({ ...lower, ...rules, backend, privacyKeeper, lists, marked });
   const mirrors = new MirrorKeeper(backend, { self: store.id, jobs, secrets });
   const [folder, notifies] = [options.dataDirectory?.(opened.listener.addr.port), options.notify !== undefined];
   const computerKeeper = secrets && new ComputerKeeper(backend, { ...lower, folder, notifies, secrets, mirrors });
@@ -103,7 +105,7 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
     objects,
     feed,
     relayedFeed: new RelayedFeed({ ...lower, connections }),
-    listAnswers: new ListAnswers(backend, { driver, folders, readers: permissions.readers }),
+    listAnswers: new ListAnswers(backend, { driver, folders, readers: permissions.readers, marked }),
     historyAnswers: new HistoryAnswers(backend, { ...lower, folders, permissions, siteChanges }),
     findLoss: async () => await onlyCopies.findLoss() ?? await missedVersions.findLoss(),
     mountWatch: folders.watch,

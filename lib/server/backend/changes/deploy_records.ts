@@ -8,7 +8,7 @@
  * After a partition a folder can have several heads, until a merge has chosen one (`deploy_merges.ts`).
  */
 import { hash } from "node:crypto";
-import type { Files } from "../../../files/backend.ts";
+import type { Files, ListQuery } from "../../../files/backend.ts";
 import { currentRequester } from "../../../files/client_changes.ts";
 import { unlessUnlisted, walk } from "../../../files/walk.ts";
 import { internalNames } from "../../../protocol/internal_files/names.ts";
@@ -22,6 +22,7 @@ import type { Deploy, ListedFile } from "../../../protocol/requests.ts";
 import { emptySha256, type FileRecord, pageRecordsMax } from "../../../ring/file_record.ts";
 import { type Stamp, stampMillis } from "../../../ring/stamp.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
+import type { MarkedFiles } from "../../access/marked_files.ts";
 import type { Driver } from "../../driver/driver.ts";
 import { RecordIndex } from "../../driver/record_index.ts";
 
@@ -60,11 +61,12 @@ export function findUnknown(deploy: DeployRecord, deploys: readonly DeployRecord
 export class DeployRecords {
   readonly #backend: Files;
   readonly #driver: Driver;
+  readonly #marked: MarkedFiles;
   readonly #index: RecordIndex;
   readonly #decoded = new WeakMap<object, readonly DeployRecord[]>();
 
-  constructor({ backend, driver }: { readonly backend: Files; readonly driver: Driver }) {
-    [this.#backend, this.#driver] = [backend, driver];
+  constructor({ backend, driver, marked }: { backend: Files; driver: Driver; marked: MarkedFiles }) {
+    [this.#backend, this.#driver, this.#marked] = [backend, driver, marked];
     this.#index = new RecordIndex(driver, internalNames.deployRecords);
   }
 
@@ -121,10 +123,19 @@ export class DeployRecords {
       changed.add(name);
       if (line.sha256 !== undefined && name.startsWith(prefix) && deployDepthOf(line) === depth) count++;
     });
-    for await (const file of walk(this.#backend, { prefix, limit: pageRecordsMax })) {
+    // A site at the top may lie beside very many other files.
+    const files = prefix === "" ? { list: (query: ListQuery) => this.#listMarked(query) } : this.#backend;
+    for await (const file of walk(files, { prefix, limit: pageRecordsMax })) {
       if (deployDepthOf(file) === depth && !changed.has(file.name.normalize())) count++;
     }
     return count;
+  }
+
+  /** A page that has at least the marked files. */
+  async #listMarked({ prefix = "", after = "", limit }: ListQuery): ReturnType<Files["list"]> {
+    const query = { prefix, after, limit };
+    const hasAll = this.#backend.server.isCurrent && !this.#driver.known.isDue();
+    return (hasAll ? await this.#marked.list(query) : undefined) ?? await this.#backend.list(query);
   }
 
   /** The deploys whose files are here without their records. The client has compared its folder with these files. */
