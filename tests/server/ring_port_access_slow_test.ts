@@ -164,7 +164,7 @@ function rowsFor(
       ["- AW-- r", { type: "ROLLBACK", id: deploy, dryRun: true }, undefined, '"put"'],
       ["- AW-- r", { type: "ROLLBACK", id: deploy }, undefined, '"put"'],
     ],
-    WITHDRAW: [["- A--- r", { type: "WITHDRAW", list: preview }]],
+    WITHDRAW: [["- AW-- r", { type: "WITHDRAW", list: preview }]],
     DELETE: [
       ["- A--- r", { type: "DELETE", item: "open/new" }],
       ["- AW-- r", { type: "DELETE", item: "team/new" }],

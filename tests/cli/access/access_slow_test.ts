@@ -55,9 +55,10 @@ testAsOwner("access lists an open preview with its end, and without its address"
   const [{ id, until }] = JSON.parse((await askPage(owner, "GET previews.json")).text).previews;
   const [{ output }, { text }] = [await owner.run("access"), await askPage(owner, "GET access.json")];
   const endsOf = (rows: readonly AccessRow[]) => rows.flatMap(({ kind, endsAt }) => kind === "preview" ? endsAt : []);
-  assertMatch(output, /^preview +\/www\/: .*\n +made on .*; expires on [\d-]+$/m);
+  assertMatch(output, /^preview +\/www\/: .*\n +made on .*; expires on [\d-]+; .* ring deploys end \w{12}$/m);
   assertEquals(endsOf(JSON.parse(text).rows), [Date.parse(until)]);
-  assert(!(output + text).includes(id.slice(0, 8)));
+  assert(!(output + text).includes(id.slice(12, 20)));
+  assertEquals((await askPage(owner, `GET preview/${id.slice(0, 12)}/`)).status, 404);
 
   await owner.run(`publish ${id} --yes`);
   assertEquals(endsOf(await rowsOf(owner)), []);

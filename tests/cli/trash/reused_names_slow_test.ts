@@ -127,7 +127,7 @@ testAsOwner("no action changes anything with dry-run", async (owner) => {
     [`restore?name=new&earlier=old&stamp=${await first("old")}`]: 1,
     [`restore?name=a&stamp=${deletion}`]: 404,
     "undelete?name=gone": 1,
-    [`empty?up-to=${deletion}`]: 400,
+    [`empty?up-to=${deletion}`]: undefined,
     "share?file=a&kind=read&name=Ada": 400,
   };
   const { digest } = await owner.context().status();

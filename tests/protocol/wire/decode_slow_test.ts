@@ -157,6 +157,9 @@ Deno.test("decode refuses each message with a required field missing or null", (
     "due",
     "named",
     "awaited",
+    "previewsAfter",
+    "onlyHere",
+    "withHeldBack",
   ];
   const ofAnswers = ["sha256", "stamp", "copies", "error", "dropped"];
   const ofVerify = ["checked", "damaged", "damagedCount", "lost", "lostCount"];

@@ -117,7 +117,7 @@ testWithNet("one server with --notify sends each message, and the next one repla
   await servers.change("d", "alive");
   const [back] = await servers.next(3);
   assertMatch(back, /^d:4043 is back/);
-  await servers.untilStored('"told":{"gone b"');
+  await servers.untilStored('"key":"gone d"}');
   assertEquals(servers.webhook.requests, 3);
 });
 
@@ -152,7 +152,7 @@ testWithNet(
     await servers.change("ab", "alive");
     servers.start("b");
     assertEquals(await servers.next(2), ["a:4043 is back", "b"]);
-    await servers.untilStored('"told":{}');
+    await servers.untilStored('"key":"gone a"}');
     assertEquals(servers.webhook.requests, 2);
   },
 );
