@@ -142,6 +142,8 @@ test("an upload does not stall while the server does not read another one, which
   await using client = await Http2Client.open(fixture.web.port);
   const uploads = [1, 2].map(() => beginUpload(client, { "Content-Length": `${film.length}` }));
   await eventually(() => begunCount === 2);
+  // The clock must not jump while the server still sends its settings: that would be a stalled write.
+  await client.ask({ target: "/" });
   for (let second = 0; second < 100; second++) clock.advance(1000);
   read();
   for (const upload of uploads) {
