@@ -177,7 +177,10 @@ testInDirectory("DiskStore keeps bodies whose names are lost", async (directory)
 
 testInDirectory("DiskStore reports that a copy has no log, and recovers the rest", async (directory) => {
   const data = `${directory}/data`;
-  const made = await make(data);
+  // So few writes are all still in the log.
+  const made = openDiskStore(data);
+  await upload(made, large);
+  made.write([{ record: recordOf("large", { body: large }) }]);
   const { id } = made;
   const copyWithoutLog = (target: string) => {
     copy(data, target);
