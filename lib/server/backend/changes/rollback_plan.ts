@@ -66,7 +66,7 @@ export async function planRollback(
 
 function describeGone({ id }: DeployRecord, { count, names }: CountedFiles): string {
   const which = names.length > count ? `, among these${namesText(names)}` : namesText(names, count);
-  return `The deploy ${id} cannot be made live, as this server no longer has ${countText(count, "file")} of it${which}`;
+  return `This server no longer has ${countText(count, "file")} of the deploy ${id}${which}. Deploy that build again`;
 }
 
 /** The files that had a password at a deploy, and would have none after these steps. */
