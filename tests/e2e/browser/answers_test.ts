@@ -47,7 +47,10 @@ Deno.test({
       assertEquals(await readQuestion(), `${plan} It also reverts the later edits of www/b.css. You can undo it.`);
       await page.setViewportSize({ width: 1280, height: 800 });
       await page.click("#deploys-tab");
-      await page.click("#live button:text('Make live')");
+      const makeLive = page.locator("#live button:text('Make live')");
+      await makeLive.first().click();
+      assertStringIncludes(await readQuestion(), "This restores www/b.css.");
+      await makeLive.last().click();
       assertStringIncludes(await readQuestion(), plan);
     });
 

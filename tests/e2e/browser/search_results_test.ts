@@ -60,7 +60,7 @@ Deno.test({
     await album.ask("POST _ring/access?folder=own/&acl=private");
     await album.ask("PUT club/_headers", "/*\n  Basic-Auth: ada:secret\n");
     for (const folder of ["own/", "own/trip/", "club/", "blog/"]) {
-      await album.ask(`PUT ${folder}x.txt`, "x");
+      await album.ask(`PUT ${folder}x.txt`, folder);
       await album.ask(`MKCOL ${folder}void/`);
     }
     const browser = await openBrowser();
