@@ -77,8 +77,8 @@ export const deployBugs: readonly PlantedBug[] = [
     name: "a rollback leaves out a file of the emptied trash",
     rule: "built",
     file: "lib/files/versions/deployed_spans.ts",
-    find: "return before === undefined ? spans.map(",
-    replace: "return true ? spans.map(",
+    find: "return isByName ? spans.map((span) => ({ ...span, isByName }))",
+    replace: "return true ? spans.map((span) => ({ ...span, isByName: true }))",
   },
   {
     name: "a rollback leaves out an evicted file",
