@@ -38,13 +38,15 @@ Deno.test({
     opened.defer(() => store.close());
     const state = database.prepare("PRAGMA wal_checkpoint(NOOP)");
     const pages = () => Number(state.get()?.log);
+    // Old stamps would expire in the log of changes, at moments that depend on the speed of the machine.
+    const now = Date.now();
     let most = 0;
     for (let stamp = 1; stamp <= 300; stamp++) {
       const before = pages();
       // Long names fill pages quickly. Each body is stored twice, and replaced later.
       const name = `${stamp % 100}`.repeat(500).slice(0, 900);
       const body = bytesOf(stamp % 3 === 0 ? 10 : 65_536, Math.floor(stamp / 2));
-      store.write([inline(name, { stamp, body })]);
+      store.write([inline(name, { stamp: now + stamp, body })]);
       most = Math.max(most, (pages() - before) * 4096);
     }
     assert(most > 65_536 && most <= loggedBytesMax, `a record has added ${most} bytes`);
