@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { randomBytes } from "node:crypto";
 import { dirname } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { piecedBytesMin } from "../../../lib/protocol/pieces.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { useSmallDisk } from "../../histories/mirrors/small_disk.ts";
@@ -143,14 +144,27 @@ for (const [commands, name] of replaced) {
     await using mirrors = await mirrorProject(owner);
     owner.save({ "a/code/1": "before" });
     await mirrors.pass(1000);
-    Deno.chmodSync(owner.path("b/code/1"), 0o600);
+    Deno.chmodSync(owner.path("b/code/1"), 0o640);
     await mirrors.pass(1000);
     await play(mirrors, { commands, isOff: true });
     assertRepositoryIn(mirrors, dirname(name));
-    assertEquals((Deno.statSync(owner.path(`b/${name}`)).mode ?? 0) & 0o777, 0o600);
+    assertEquals((Deno.statSync(owner.path(`b/${name}`)).mode ?? 0) & 0o777, 0o640);
     assertEquals([...mirrors.b.folder.replaced], []);
   });
 }
+
+testAsOwner("a file that has to be read again is moved with its mode, and not downloaded", async (owner) => {
+  await using mirrors = await mirrorProject(owner);
+  await mirrors.b.stop();
+  Deno.chmodSync(owner.path("b/code/1"), 0o640);
+  {
+    // As after a `chmod` in a later second than the download.
+    using state = new DatabaseSync(owner.path("b/.ring/mirror.db"));
+    state.exec("UPDATE files SET changed = changed - 1000");
+  }
+  await play(mirrors, { commands: "mv code new | mv new/1 new/one", isOff: true });
+  assertEquals((Deno.statSync(owner.path("b/new/one")).mode ?? 0) & 0o777, 0o640, mirrors.b.output);
+});
 
 testAsOwner("an edited file of a renamed folder stays until its changes arrive, also over a restart", async (owner) => {
   await using mirrors = await mirrorProject(owner);

@@ -16,7 +16,7 @@ import type { Blocked } from "../act/obstacles.ts";
 import { batchBytesMax, type Transfers } from "../act/transfers.ts";
 import { FolderIdentities } from "../folders/folder_identity.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "../note/bookkeeping.ts";
-import { type FileFacts, isSameFile, type SyncedFile } from "../note/state.ts";
+import { type FileFacts, isSameFile, sizeAndDate, type SyncedFile } from "../note/state.ts";
 import { type FoundFile, type Obstacle, obstacles } from "../notice/local_tree.ts";
 import type { Entry } from "../plan.ts";
 import { choiceFor, type LeftOut } from "../report/notes.ts";
@@ -46,6 +46,8 @@ interface Turn {
   readonly budget: TurnBudget;
   /** The contents of the files here that the ring has deleted. It may have moved them. */
   readonly erased: ReadonlySet<string>;
+  /** Collects those of them whose files look unchanged, but have yet to be read again. */
+  readonly unconfirmed: Set<string>;
   /** The contents that are being sent, and whose files have changed meanwhile. */
   readonly leaving: ReadonlySet<string>;
   /** The renamed folders that are getting the changes of others (`renamed_here.ts`). */
@@ -115,7 +117,7 @@ export class DueNames {
     const { heldFolders } = this.#transfers;
     const erased = await this.#findErased();
     const found = { free: new Map(), contents: new Map(), missed: [], links: [], blocked: [] };
-    return { now, budget, leaving, erased, heldFolders, ...found };
+    return { now, budget, leaving, erased, unconfirmed: new Set(), heldFolders, ...found };
   }
 
   async #observeAll(names: readonly string[], turn: Turn): Promise<readonly Observation[]> {
@@ -136,7 +138,10 @@ export class DueNames {
         else this.#books.postpone(name, error);
       }
     }
-    return observations;
+    if (turn.unconfirmed.size === 0) return observations;
+    // The new name of a moved file waits for the old one. A download would lose the mode of the file.
+    const waits = (one: Observation) => one.type === "ready" && turn.unconfirmed.has(one.entry.remote?.sha256 ?? "");
+    return observations.map((one) => waits(one) ? unsettled(one.name, untilEvent) : one);
   }
 
   /** The observation of a new file that waits for a later turn again, as nearly all do in each turn of a first mirror. */
@@ -263,6 +268,8 @@ export class DueNames {
     }
     const content = await this.#read(name, { found, synced, now: turn.now });
     if ("ms" in content) {
+      const looksUnchanged = synced !== undefined && sizeAndDate(facts) === sizeAndDate(synced.facts);
+      if (remote?.deleted && looksUnchanged) turn.unconfirmed.add(synced.sha256);
       const mayBeMoved = synced === undefined && this.#books.is(name, "hashing");
       return { type: "unsettled", name, ms: content.ms, facts, mayBeMoved };
     }
