@@ -14,7 +14,9 @@ import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
 import { PatchError } from "../protocol/pieces.ts";
 import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../ring/file_record.ts";
-import { removePart, writePart, writeSmallPart } from "./folder/part_files.ts";
+import { writeAllSync } from "../runtime/write_all.ts";
+import { createPart } from "./folder/owner_only.ts";
+import { type CreateFile, removePart, writePart } from "./folder/part_files.ts";
 import { removeIfExists } from "./folder/write_file.ts";
 import { type Bases, contentOf, prepareBases } from "./receive_pieces.ts";
 import { counted, noProgress, type Progress } from "./report.ts";
@@ -54,8 +56,8 @@ export interface ReceiveOptions<File> {
   readonly request: Request<File>;
   /** A free temporary path for a file, on the same disk as its destination. */
   readonly temporaryPath: (file: File) => string | Promise<string>;
-  /** The mode with which the temporary file is created. It is called after `temporaryPath`. */
-  readonly modeOf?: (file: File) => number;
+  /** The function that creates the temporary file with its permissions. It is called after `temporaryPath`. */
+  readonly creatorOf?: (file: File) => CreateFile;
   /** The local files that may have pieces of a file; `undefined` if it is known to be small. */
   readonly basesOf?: (file: File) => Bases | undefined;
   readonly progress?: Progress;
@@ -106,13 +108,14 @@ export async function* receive<File>(
           const content = answer.size <= inlineBytesMax ? await bytesOf(bytes) : bytes;
           try {
             path = await options.temporaryPath(file);
-            const mode = options.modeOf?.(file);
+            const create = options.creatorOf?.(file) ?? ((path) => createPart(path, {}));
             const syncs = options.syncsLarge === true && answer.size >= syncedBytesMin;
             // For thousands of files the synchronous call takes a third of the time.
             if (content instanceof Uint8Array) {
-              writeSmallPart(path, { bytes: content, mode });
+              using part = create(path);
+              writeAllSync(part, content);
             } else {
-              await writePart(path, { body: joined(content), kept: bases?.kept, syncs, mode });
+              await writePart(path, { body: joined(content), kept: bases?.kept, syncs, create });
             }
           } catch (error) {
             // The next answer would wait for the rest of the body.

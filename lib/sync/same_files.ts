@@ -18,11 +18,13 @@ const readBytesMax = 1024 * 1024;
 /** Finds the local files that are equal in the ring, and shows the progress. A file whose content is `lost` differs. */
 export async function findSame(
   report: Report,
-  { files, records, lost, known }: {
+  { files, records, lost, known, comparesMarks }: {
     readonly files: readonly LocalFile[];
     readonly records: readonly FileRecord[];
     readonly lost: ReadonlySet<string>;
     readonly known: KnownHashes;
+    /** Whether a closed file differs from a record without the mark (`folder/owner_only.ts`). */
+    readonly comparesMarks: boolean;
   },
 ): Promise<ReadonlySet<LocalFile>> {
   const totalBytes = files.reduce((sum, { size }) => sum + size, 0);
@@ -33,7 +35,8 @@ export async function findSame(
   for (const file of files) {
     const record = byName.get(file.name.normalize());
     if (record === undefined) continue;
-    if (!lost.has(record.sha256) && await isSame(file, { record, known, tags })) same.add(file);
+    const lacksMark = comparesMarks && file.isOwnerOnly && !factOf(record, "ownerOnly") && !factOf(record, "mounted");
+    if (!lost.has(record.sha256) && !lacksMark && await isSame(file, { record, known, tags })) same.add(file);
     progress.add(file.size, 1);
   }
   return same;

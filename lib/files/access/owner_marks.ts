@@ -1,8 +1,9 @@
 /**
  * Passes on the mark of a file that only its owner may read on a disk (`lib/sync/folder/owner_only.ts`).
  *
- * A client that has read the mode of the file states the mark as `true` or `false`. All other writes keep the mark of
- * the file that they replace or copy. So it outlasts an edit on a phone, or on Windows.
+ * Every write keeps the mark of the file that it replaces or copies. So the mark outlasts an edit on a phone, on
+ * Windows, or in a copy that is open. Only a write that states it as `false`, and names the replaced record in
+ * `opened`, ends it. Later writes keep `opened`, for the mirrors that were off.
  */
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
@@ -33,14 +34,19 @@ function withOwnerMark(
   line: FileChange,
   { sources = line.source ? [line.source] : [] }: NameOptions = {},
 ): FileChange {
-  const stated = factOf(line, "ownerOnly");
-  if (stated === false) return { ...line, more: withFacts(line.more, { ownerOnly: undefined }) };
-  if (stated || line.sha256 === undefined || !backend.folderOf(line.name).hasRecords) return line;
-  const before = [
-    recordOfName(backend, inheritedFrom(line, backend.look(line.name))),
-    ...sources.map((one) => recordOfSource(backend, one)),
-  ];
-  if (!before.some((record) => record && factOf(record, "ownerOnly"))) return line;
-  const more = withFacts(line.more, { ownerOnly: true });
+  if (line.sha256 === undefined || !backend.folderOf(line.name).hasRecords) return line;
+  const [ownerOnly, opened] = [factOf(line, "ownerOnly"), factOf(line, "opened")];
+  const replaced = recordOfName(backend, inheritedFrom(line, backend.look(line.name)));
+  if (ownerOnly === false && opened !== undefined && opened === replaced?.stamp) {
+    return { ...line, more: withFacts(line.more, { ownerOnly: undefined }) };
+  }
+  const copied = sources.map((one) => recordOfSource(backend, one));
+  const isMarked = [line, replaced, ...copied].some((record) => record && factOf(record, "ownerOnly"));
+  // The `chmod` of another file must not open the one that it replaces.
+  const facts = isMarked
+    ? { ownerOnly: true, opened: undefined }
+    : { ownerOnly: undefined, opened: factOf(replaced ?? copied[0] ?? line, "opened") };
+  if (facts.ownerOnly === ownerOnly && facts.opened === opened) return line;
+  const more = withFacts(line.more, facts);
   return isTooLong({ more }) ? line : { ...line, more };
 }

@@ -40,7 +40,7 @@ import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type Stamp, stampAt } from "../../ring/stamp.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { readLines } from "../folder/read_file.ts";
-import { partPathBeside, placePart, removeAtInterrupt, writePart } from "../folder/part_files.ts";
+import { partCreatorFor, partPathIn, placePart, removeAtInterrupt, writePart } from "../folder/part_files.ts";
 import { exists, removeIfExists } from "../folder/write_file.ts";
 import { LocalError, localFailure } from "../local_error.ts";
 import { syncPaths } from "./disk_syncs.ts";
@@ -144,11 +144,11 @@ export async function writeBackupList(
   heading: Heading = {},
 ): Promise<void> {
   const path = join(folder, backupListName);
-  const part = partPathBeside(path);
+  const [part, create] = [partPathIn(folder), partCreatorFor(path, {})];
   using _ = removeAtInterrupt(() => part);
   try {
-    await writePart(part, { body: linesOf([...files], heading), kept: undefined, syncs: true });
-    placePart(part, path);
+    await writePart(part, { body: linesOf([...files], heading), kept: undefined, syncs: true, create });
+    placePart(part, { path });
   } catch (error) {
     removeIfExists(part);
     throw localFailure(error, `write ${quotePath(path)}`);

@@ -184,7 +184,7 @@ function isSame(file: BackedFile, record: FileRecord | undefined): boolean {
   const { sha256, contentType, modified, more } = backedFile(record);
   // A backup does not open what has been closed since.
   const isOpened = factOf(file, "acl") === "private" && factOf(record, "acl") !== "private";
-  const none = { acl: undefined, aclFrom: undefined, ownerOnly: undefined };
+  const none = { acl: undefined, aclFrom: undefined, ownerOnly: undefined, opened: undefined };
   return file.sha256 === sha256 && file.contentType === contentType && !isOpened &&
     file.modified === modified && withFacts(file.more, none) === withFacts(more, none);
 }

@@ -1,29 +1,29 @@
 /**
- * Files that only their owner may read, such as a key with the mode 600.
+ * Files that only their owner may read, such as a key with the mode 600, and the modes of all files from the ring.
  *
- * 1. An upload records that in the fact `ownerOnly`, the **mark**. No command compares it, so it causes no write.
- * 2. The server passes the mark on to later contents and to copies (`lib/files/access/owner_marks.ts`).
- * 3. A marked file is closed to other users when a download creates it. An existing file keeps its mode.
- * 4. The mark is ignored if the file is published, and in a folder with the setgid bit: those are meant to be shared.
+ * 1. A file is **closed** if its mode keeps other users out, or that of a folder above it. The mirrored or uploaded
+ *    folder itself does not count: many home folders have the mode 700.
+ * 2. The write of a closed file has the fact `ownerOnly`, the **mark**. The server passes the mark on to later contents
+ *    and to copies (`lib/files/access/owner_marks.ts`).
+ * 3. A marked file is closed when it arrives on a disk, unless it is published, or its folder has the setgid bit: those
+ *    are meant to be shared.
+ * 4. Only a `chmod` that a mirror sees ends the mark, with the fact `opened` (`../mirror/plan.ts`).
+ *
+ * In all other respects, a replaced file keeps its mode, and a new one gets that of any new file in its folder.
  */
 import { dirname } from "node:path";
 import type { Remote } from "../../client/remote.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { system } from "../../runtime/system/system.ts";
-import { ifFound } from "../../storage/system/data_directory.ts";
 import { findPublic } from "../public_places.ts";
 
 /** The bit of a folder that passes its group on to new files. */
 export const setgidBit = 0o2000;
 
-/** The modes of a new file before the umask is applied: without the mark, and with it. */
-export const usualMode = 0o666;
-export const ownerOnlyMode = 0o600;
-
-/** Whether neither the group nor other users may read a file; `undefined` if the system has no modes. */
-export function isOwnerOnly({ mode }: Pick<Deno.FileInfo, "mode">): boolean | undefined {
-  return system.hasModes && mode !== null ? (mode & 0o044) === 0 : undefined;
+/** Whether neither the group nor other users may read a file, or enter a folder. */
+export function isOwnerOnly({ mode, isDirectory }: Pick<Deno.FileInfo, "mode" | "isDirectory">): boolean {
+  return system.hasModes && mode !== null && (mode & (isDirectory ? 0o011 : 0o044)) === 0;
 }
 
 /** The names of the records that have the mark, and are not published. Asks the ring only if one has the mark. */
@@ -37,14 +37,37 @@ export async function findOwnerOnly(
   return new Set(marked.map(({ name }) => name)).difference(new Set(published));
 }
 
-/** Whether the mark applies to a new file in this folder. */
-export function mayCloseIn(folder: string): boolean {
-  return ((Deno.statSync(folder).mode ?? 0) & setgidBit) === 0;
+/** The ways in which the ring changes the mode of a file. */
+export interface ModeChange {
+  /** Whether the file is in the result of {@linkcode findOwnerOnly}. */
+  readonly isOwnerOnly?: boolean | undefined;
+  /** Present if the file was opened on another computer: the mode of a new file in its folder. */
+  readonly opensTo?: number | undefined;
+  /** By default, the executable bits stay. */
+  readonly isExecutable?: boolean | undefined;
 }
 
-/** The mode for the part of a download to `path`. So nobody reads the part who may not read the complete file. */
-export function partModeFor(path: string, { isOwnerOnly }: { readonly isOwnerOnly: boolean }): number {
-  const existing = ifFound(() => Deno.statSync(path));
-  if (existing !== undefined) return ((existing.mode ?? usualMode) & usualMode) | ownerOnlyMode;
-  return isOwnerOnly && mayCloseIn(dirname(path)) ? ownerOnlyMode : usualMode;
+/** Decides the permissions of a file from the ring. `mode` is that of the file which it replaces, or of a new one. */
+export function modeIn(
+  folder: string,
+  { mode, isOwnerOnly, opensTo, isExecutable }: ModeChange & { readonly mode: number },
+): number {
+  const wasExecutable = (mode & 0o100) !== 0;
+  const closes = isOwnerOnly && ((Deno.statSync(folder).mode ?? 0) & setgidBit) === 0;
+  const readable = closes ? mode & 0o700 : (mode & 0o777) | ((opensTo ?? 0) & 0o066);
+  if ((isExecutable ?? wasExecutable) === wasExecutable && opensTo === undefined) return readable;
+  // Everybody who may read an executable file may run it, as with git.
+  return isExecutable ?? wasExecutable ? readable | (readable & 0o444) >> 2 : readable & 0o666;
+}
+
+/**
+ * Creates an empty file for a download. Nobody may read it who may not read the complete file, which replaces one with
+ * the mode `replacedMode`. The system applies the umask, or the default ACL of the folder.
+ */
+export function createPart(
+  path: string,
+  { isOwnerOnly, replacedMode }: Pick<ModeChange, "isOwnerOnly"> & { readonly replacedMode?: number | undefined },
+): Deno.FsFile {
+  const mode = modeIn(dirname(path), { mode: ((replacedMode ?? 0o666) & 0o666) | 0o600, isOwnerOnly });
+  return Deno.openSync(path, { write: true, createNew: true, mode });
 }

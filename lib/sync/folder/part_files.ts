@@ -12,11 +12,11 @@ import { piecedBytesMin } from "../../protocol/pieces.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import { onSignals } from "../../runtime/signals.ts";
 import { ignoring } from "../../runtime/errors.ts";
-import { writeAll, writeAllSync } from "../../runtime/write_all.ts";
+import { writeAll } from "../../runtime/write_all.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { assertSyncUnsupported } from "../../runtime/system/files.ts";
 import { interruptedExitCode, localFailure, unlessRefused } from "../local_error.ts";
-import { partModeFor, usualMode } from "./owner_only.ts";
+import { createPart, type ModeChange, modeIn } from "./owner_only.ts";
 import { exists, findTarget, removeIfExists } from "./write_file.ts";
 
 /** Whether a file in a folder is a part, by its name. */
@@ -24,9 +24,9 @@ export function isPartName(name: string): boolean {
   return /^\.ring-[0-9a-f]+\.part$/.test(name);
 }
 
-/** A free temporary path in the same folder as `path`. */
-export function partPathBeside(path: string): string {
-  return join(dirname(path), `.ring-${randomBytes(8).toString("hex")}.part`);
+/** A free temporary path in a folder. */
+export function partPathIn(folder: string): string {
+  return join(folder, `.ring-${randomBytes(8).toString("hex")}.part`);
 }
 
 /** The path in a folder at which an interrupted download of a file leaves its part. */
@@ -38,20 +38,23 @@ function growingPathOf(kept: string): string {
   return kept.replace(/\.part$/, "0.part");
 }
 
+/** Creates an empty file at a path, and opens it for writing. */
+export type CreateFile = (path: string) => Deno.FsFile;
+
 /** Writes a new file, which is at `path` afterwards, even if it is incomplete. With `syncs`, it is durable. */
 export async function writePart(
   path: string,
-  { body, kept, syncs = false, mode = usualMode }: {
+  { body, kept, syncs = false, create }: {
     readonly body: AsyncIterable<Uint8Array>;
     readonly kept: string | undefined;
     readonly syncs?: boolean;
-    readonly mode?: number | undefined;
+    readonly create: CreateFile;
   },
 ): Promise<void> {
   const growing = kept !== undefined && areInOneFolder(path, kept) ? growingPathOf(kept) : path;
   // Another download of the same file may be running.
   const written = exists(growing) ? path : growing;
-  using file = Deno.openSync(written, { write: true, createNew: true, mode });
+  using file = create(written);
   if (written !== path) tryLock(file);
   try {
     for await (const chunk of body) await writeAll(file, chunk);
@@ -61,16 +64,6 @@ export async function writePart(
     const isOwn = exists(written) && Deno.statSync(written).ino === file.statSync().ino;
     if (written !== path && isOwn) Deno.renameSync(written, path);
   }
-}
-
-/** Writes a new file from memory. `Deno.writeFileSync` would set its `mode` regardless of the umask. */
-export function writeSmallPart(
-  path: string,
-  { bytes, mode = usualMode }: { readonly bytes: Uint8Array; readonly mode: number | undefined },
-): void {
-  if (mode === usualMode) return Deno.writeFileSync(path, bytes, { createNew: true });
-  using file = Deno.openSync(path, { write: true, createNew: true, mode });
-  writeAllSync(file, bytes);
 }
 
 function areInOneFolder(one: string, other: string): boolean {
@@ -109,10 +102,27 @@ export function removePart(path: string, kept: string | undefined): void {
   removeIfExists(path);
 }
 
-/** Renames a complete part to `path`. It gets the permissions of the file that it replaces. */
-export function placePart(part: string, path: string): void {
-  const mode = ifFound(() => Deno.statSync(path).mode) ?? null;
-  if (mode !== null && mode !== Deno.statSync(part).mode) Deno.chmodSync(part, mode & 0o777);
+/** The mode of the file at a path; `undefined` if there is none. */
+function findMode(path: string): number | undefined {
+  return ifFound(() => Deno.statSync(path).mode) ?? undefined;
+}
+
+/** The function that creates the part of a download to `path`. */
+export function partCreatorFor(path: string, { isOwnerOnly }: Pick<ModeChange, "isOwnerOnly">): CreateFile {
+  return (part) => createPart(part, { isOwnerOnly, replacedMode: findMode(path) });
+}
+
+/** Renames a complete part to `path`. It gets the permissions of the file that it replaces, unless the ring closes it. */
+export function placePart(
+  part: string,
+  { path, isOwnerOnly }: Pick<ModeChange, "isOwnerOnly"> & { readonly path: string },
+): void {
+  const replacedMode = findMode(path);
+  if (replacedMode !== undefined) {
+    const mode = modeIn(dirname(path), { mode: replacedMode, isOwnerOnly });
+    // Some disks refuse every change of a mode.
+    if (mode !== ((findMode(part) ?? 0) & 0o777)) unlessRefused(() => Deno.chmodSync(part, mode));
+  }
   Deno.renameSync(part, path);
 }
 
@@ -139,7 +149,7 @@ interface SaveOptions {
   readonly kept?: string | undefined;
   /** The date of the file, in milliseconds since 1970. */
   readonly modified?: number | undefined;
-  /** Whether a new file is closed to other users. */
+  /** Whether the file is closed to other users. */
   readonly isOwnerOnly?: boolean;
 }
 
@@ -165,13 +175,13 @@ async function replaceFile(
   body: AsyncIterable<Uint8Array>,
   { kept, modified, isOwnerOnly = false }: SaveOptions,
 ): Promise<void> {
-  const temporary = partPathBeside(path);
+  const temporary = partPathIn(dirname(path));
   using _ = removeAtInterrupt(() => temporary, () => kept);
   try {
-    await writePart(temporary, { body, kept, mode: partModeFor(path, { isOwnerOnly }) });
+    await writePart(temporary, { body, kept, create: partCreatorFor(path, { isOwnerOnly }) });
     // Some network disks refuse dates. The file is still worth saving.
     if (modified !== undefined) unlessRefused(() => Deno.utimeSync(temporary, new Date(), new Date(modified)));
-    placePart(temporary, path);
+    placePart(temporary, { path, isOwnerOnly });
     if (kept !== undefined) removeIfExists(kept);
   } catch (error) {
     removePart(temporary, error instanceof RingError ? kept : undefined);

@@ -16,6 +16,7 @@
  * 7. The files of an open database get no steps if one of them would be replaced, deleted, or in a conflict.
  * 8. A doubted name deletes nothing in the ring. A content that the ring has had loses; any other is a conflict. If the
  *    ring has deleted that content, and not only moved it, the file stays in the folder, and is withheld.
+ * 9. A `chmod` that closes or opens a file is a change (`owner_only.ts`). If the sides disagree, the file is closed.
  *
  * The planner is a pure function. Each step has a condition: if somebody has changed the file since, the step does
  * nothing, and the name is planned again. The three trees are from Dropbox's Nucleus, and so are the random histories
@@ -32,11 +33,20 @@ import { isConflict } from "./databases/database_logs.ts";
 /** The evidence that a change in the folder may be nobody's work: see `evidence.ts`. */
 export type Doubt = "copy" | "cut" | "emptied" | "noState" | "rules";
 
+/** A change of the folder's file: other users of the computer may no longer read it, or may read it again. */
+export type Chmod = "closes" | "opens";
+
 /** One name in the three trees. All fields are observations. */
 export interface Entry {
   readonly name: string;
   /** The file in the folder. `modified` is its date, in milliseconds since 1970. */
-  readonly local?: { readonly sha256: string; readonly modified: number; readonly isExecutable?: boolean } | undefined;
+  readonly local?: {
+    readonly sha256: string;
+    readonly modified: number;
+    readonly isExecutable?: boolean;
+    readonly isClosed?: boolean;
+    readonly chmod?: Chmod | undefined;
+  } | undefined;
   /** The file when both sides were equal last; without a hash, it was deleted then. */
   readonly synced?: {
     readonly sha256?: string;
@@ -77,6 +87,8 @@ export type RingStep =
     readonly replaces: Replaceable;
     readonly series: Series;
     readonly isExecutable: boolean;
+    /** Present, and true, if a `chmod` has opened the file, whose version in the state is `replaces`. */
+    readonly opens?: true;
     /** A file of the ring with this content, so that it is not sent: this one, or one that the same plan removes. */
     readonly from?: string;
     /**
@@ -243,7 +255,17 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
   const isExecutableHere = local?.isExecutable === true;
   const wasExecutable = synced?.isExecutable === true;
   const replaces = there?.stamp ?? "";
-  const put = { type: "put", name, sha256: here ?? "", replaces, series, isExecutable: isExecutableHere } as const;
+  const chmod = entry.isReadOnly ? undefined : local?.chmod;
+  const opens = chmod === "opens" && replaces === synced?.stamp && { opens: true } as const;
+  const put: Put = {
+    type: "put",
+    name,
+    sha256: here ?? "",
+    replaces,
+    series,
+    isExecutable: isExecutableHere,
+    ...opens,
+  };
   if (here === there?.sha256) {
     const isBehind = synced !== undefined && synced.stamp > (remote?.stamp ?? "");
     if (remote === undefined || isBehind) return undefined;
@@ -252,9 +274,13 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
         ? { type: "get", name, sha256: here, record: there }
         : { ...put, from: name };
     }
+    if (opens || chmod === "closes") return { ...put, from: name };
+    if (synced?.sha256 !== undefined && findRingChmod(remote, synced) === (local?.isClosed ? "opens" : "closes")) {
+      return { type: "get", name, sha256: here, record: remote };
+    }
     const isNoted = synced === undefined
       ? there === undefined
-      : synced.stamp === remote.stamp && synced.sha256 === here;
+      : synced.stamp === remote.stamp && synced.sha256 === here && local?.chmod === undefined;
     return isNoted ? undefined : { type: "note", name, record: remote };
   }
   const hasChangedHere = here !== synced?.sha256 || isOverlooked(entry);
@@ -339,6 +365,13 @@ function isForgotten(remote: FileRecord, { sha256, stamp }: NonNullable<Entry["s
 /** Whether a file of the ring has the executable bit. */
 export function isExecutable(record: Pick<FileRecord, "more">): boolean {
   return factOf(record, "executable") === true;
+}
+
+/** Whether a record closes or opens the file of a folder that has had the version with this stamp. */
+export function findRingChmod(record: FileRecord, { stamp }: { readonly stamp: Stamp }): Chmod | undefined {
+  if (record.deleted || record.stamp <= stamp) return undefined;
+  if (factOf(record, "ownerOnly")) return "closes";
+  return (factOf(record, "opened") ?? "") >= stamp ? "opens" : undefined;
 }
 
 /** Moves files whose content the plan would delete at one place, and transfer to another. */

@@ -131,7 +131,7 @@ async function putSource(
       ...optional("source", step.renamedFrom),
       ...optional("before", step.before),
       ...optional("series", mirrored?.series),
-      ...optional("ownerOnly", step.isOwnerOnly),
+      ...(step.isOwnerOnly && { ownerOnly: true }),
     }),
   };
   if (size >= piecedBytesMin && read !== undefined && tags === undefined) {

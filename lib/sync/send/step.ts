@@ -134,7 +134,7 @@ export function linesOf(step: Step, staged?: Staged): readonly ListedFile[] {
       const { size, sha256, contentType, modified } = staged;
       const found = { size, sha256, ...optional("contentType", contentType), ...optional("modified", modified) };
       const { fields, readers, isOwnerOnly: ownerOnly } = step;
-      const mark = ownerOnly !== undefined && { more: withFacts(fields?.more, { ownerOnly }) };
+      const mark = ownerOnly && { more: withFacts(fields?.more, { ownerOnly }) };
       return written({ ...found, ...fields, ...mark, ...optional("readers", readers) }, step.old);
     }
     case "copy":

@@ -25,6 +25,7 @@ interface Entry {
   readonly inodes: readonly number[];
   /** The size and the date of a file; `undefined` for a folder. */
   readonly facts: string | undefined;
+  readonly mode: number | null;
 }
 
 /** An event that is on its way. */
@@ -114,7 +115,7 @@ export class WatchedDisk {
       if (info === undefined) return;
       const inodes = [...above, info.ino ?? 0];
       const facts = info.isFile ? `${info.size} ${info.mtime?.getTime()}` : undefined;
-      entries.set(`${above.at(-1)}/${parts.at(-1)}`, { parts, inodes, facts });
+      entries.set(`${above.at(-1)}/${parts.at(-1)}`, { parts, inodes, facts, mode: info.mode });
       if (info.isFile || parts[0] === ".ring") return;
       for (const { name } of Deno.readDirSync(path)) visit([...parts, name], inodes);
     };
@@ -147,6 +148,7 @@ function* changesBetween(
       yield { kind: "rename", entry };
       continue;
     }
+    if (old !== undefined && entry.mode !== old.mode) yield { kind: "modify", entry };
     if (entry.facts === old?.facts) continue;
     yield { kind: "modify", entry };
     // The program has closed the file.

@@ -49,3 +49,17 @@ Deno.test("a file that cannot be replaced stays, and is not set aside", needs("r
   assertThrows(() => writer.place(record, { name: "a", path, replaces: facts && { facts, keptIn: "nowhere" } }));
   assertEquals([Deno.readTextFileSync(`${root}/a`), asideTexts(root), writer.aside.takeLines("")], ["old", [], []]);
 });
+
+Deno.test("a file is closed by a folder above it, but not by the mirrored folder", needs("read", "write"), () => {
+  using directory = new TempDirectory();
+  const root = directory.path;
+  Deno.chmodSync(root, 0o700);
+  for (const [folder, mode] of [["open", 0o755], ["closed", 0o700]] as const) {
+    Deno.mkdirSync(`${root}/${folder}`, { mode });
+    Deno.mkdirSync(`${root}/${folder}/in`);
+    Deno.writeTextFileSync(`${root}/${folder}/in/a`, "");
+  }
+  const tree = new LocalTree(root, { ignoresCase: false, keepsModes: true });
+  tree.look("");
+  assertEquals(["open/in/a", "closed/in/a"].map((name) => tree.findFile(name)?.closedInode !== ""), [false, true]);
+});

@@ -4,13 +4,13 @@ import { existsSync } from "node:fs";
 import { unlessKind } from "../../../client/ring_error.ts";
 import { piecedBytesMin } from "../../../protocol/pieces.ts";
 import { conflictText, hasWonConflict } from "../../../protocol/records/command_kind.ts";
-import { withFacts } from "../../../protocol/records/facts.ts";
 import { foldersAbove, foldersOf, parentOf } from "../../../protocol/records/name.ts";
 import { originOf } from "../../../protocol/records/origin.ts";
 import { filesOfDatabase } from "../../../protocol/records/sqlite_files.ts";
 import { type FileRecord, inlineBytesMax } from "../../../ring/file_record.ts";
 import { numberText, sizeText } from "../../../runtime/counts.ts";
 import { forEachInTurns, Turns } from "../../../runtime/turn.ts";
+import { writeAllSync } from "../../../runtime/write_all.ts";
 import { findOwnerOnly } from "../../folder/owner_only.ts";
 import { hashFile } from "../../folder/read_file.ts";
 import { exists } from "../../folder/write_file.ts";
@@ -26,11 +26,12 @@ import { planFollowing } from "../folders/renamed_here.ts";
 import type { Planned } from "../mirror.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "../note/bookkeeping.ts";
 import { type FileFacts, type SyncedFile, unknownChangeTime } from "../note/state.ts";
+import { factsOf, findChmod } from "../notice/local_tree.ts";
 import { askEach } from "../observe/ring_versions.ts";
-import { type Erase, type FolderStep, type Get, isExecutable } from "../plan.ts";
+import { type Erase, findRingChmod, type FolderStep, type Get, isExecutable } from "../plan.ts";
 import { reportRepositories } from "../report/left_repositories.ts";
 import { ConflictCopies, writerOf } from "./conflict_copies.ts";
-import type { Leaving } from "./folder_writer.ts";
+import type { Leaving, ModeOrder } from "./folder_writer.ts";
 import { findProven } from "./proofs.ts";
 import { uploadOf } from "./ring_steps.ts";
 import { canStage, StagedFolder } from "./staged_folder.ts";
@@ -53,8 +54,13 @@ interface Placing {
   readonly contents: Contents;
   /** The names of the replaced files whose contents the ring has. */
   findProven(): Promise<ReadonlySet<string>>;
-  /** The names in the ring of the new files that only their owner may read. */
+  /** The names in the ring of the files that only their owner may read. */
   readonly ownerOnly: ReadonlySet<string>;
+}
+
+interface GotMode extends ModeOrder {
+  /** Whether the file was closed here, and that has yet to be sent. */
+  readonly hasUnsentChmod: boolean;
 }
 
 /** A step, and the content that has arrived for it. */
@@ -93,6 +99,28 @@ export class FolderChanges {
     this.#transfers.add(
       cutBatches(remote).map((batch) => ({ ...batch, to: "folder", run: () => this.#carryOut(batch.steps, contents) })),
     );
+  }
+
+  /** Closes the edited files that were closed in the ring meanwhile. Their puts replace the records that say so. */
+  async closeEdited({ plan, entries, contents }: Planned): Promise<void> {
+    const { remote, writer } = this.#parts;
+    const closed = entries.flatMap(({ name, remote: record, synced = { stamp: "" } }) =>
+      record && contents.get(name)?.closedInode === "" && findRingChmod(record, synced) === "closes"
+        ? { name, record }
+        : []
+    );
+    if (closed.length === 0) return;
+    const puts = new Set(plan.ring.map(({ name }) => name));
+    const edited = closed.filter(({ name }) => puts.has(name));
+    const ownerOnly = await findOwnerOnly(remote, edited.map(({ record }) => record));
+    for (const { name, record } of edited) {
+      const facts = contents.get(name)?.facts;
+      try {
+        if (facts && ownerOnly.has(record.name)) writer.changeMode(name, { facts, isOwnerOnly: true });
+      } catch (error) {
+        this.#parts.notes.reportFailure(name, error);
+      }
+    }
   }
 
   /** Renames the folders that the ring has renamed. Returns whether that has outdated the plan. */
@@ -162,7 +190,7 @@ export class FolderChanges {
       }
     };
     using _ = remote.keepConnection();
-    const ownerOnly = await this.#findOwnerOnly(gets.filter(({ name }) => !contents.has(name)));
+    const ownerOnly = await this.#findOwnerOnly(gets);
     const prove = (steps: readonly FolderStep[]) => {
       const leaving = steps.filter(({ name, doubt }) => !doubt && contents.has(name) && tree.findFacts(name));
       return findProven(leaving, { contents, parts: this.#parts });
@@ -208,14 +236,15 @@ export class FolderChanges {
       }
       for (const { step, bytes } of files) await attempt(step, () => this.#placeBytes(step, { ...replacing, bytes }));
     }
-    await this.#download([...rest], (result) =>
+    const use = (result: Received<Get>) =>
       attempt(result.file, async () => {
         if (result.type === "failed") throw result.error;
         const { file: step, path, answer } = result;
         // If the ring has a newer version by now, the next plan gets that.
         if (answer.sha256 !== step.record.sha256) return false;
         return this.#place(step, { ...replacing, path, replaces: await findLeaving(step, replacing) });
-      }));
+      });
+    await this.#download([...rest], { ownerOnly, use });
     await erase(last, { isAlone: false });
     if (done.get + done.erase > 1) {
       report.print(`${path}: ${numberText(done.get)} got, ${numberText(done.erase)} deleted`);
@@ -252,21 +281,25 @@ export class FolderChanges {
     { files, ownerOnly }: Pick<Placing, "ownerOnly"> & { readonly files: readonly Arrived[] },
   ): Promise<boolean> {
     const { tree, folder, writer, report } = this.#parts;
-    const synced = new Map<string, SyncedFile>();
+    const added = new Map<Get, Deno.FileInfo>();
     try {
-      using staged = new StagedFolder(tree);
-      await forEachInTurns(files, ({ step: { name, record }, bytes }) => {
-        const { sha256, stamp, modified } = record;
-        const file = { bytes, modified, isExecutable: isExecutable(record), isOwnerOnly: ownerOnly.has(record.name) };
-        const facts = staged.add(name, file);
-        synced.set(name, { sha256, stamp, facts, isExecutable: file.isExecutable, isOwn: false });
+      using staged = new StagedFolder(tree, name);
+      await forEachInTurns(files, ({ step, step: { record }, bytes }) => {
+        const mode = { isExecutable: isExecutable(record), isOwnerOnly: ownerOnly.has(record.name) };
+        added.set(step, staged.add(step.name, { bytes, modified: record.modified, ...mode }));
       });
       if (this.#books.flushing !== undefined) await this.#books.flushing;
-      if (!folder.isThere || writer.makeFolders(name) !== undefined || !staged.place(name)) return false;
+      if (!folder.isThere || writer.makeFolders(name) !== undefined || !staged.place()) return false;
+      tree.look(name);
     } catch (error) {
       // The files are placed one by one, which reports the error.
       if (localFailure(error, `create ${name}`) instanceof LocalError) return false;
       throw error;
+    }
+    const synced = new Map<string, SyncedFile>();
+    for (const [{ name, record, record: { sha256, stamp } }, info] of added) {
+      const mode = { isExecutable: isExecutable(record), closedInode: tree.closedInodeOf(name, info) };
+      synced.set(name, { sha256, stamp, facts: factsOf(info), ...mode, isOwn: false });
     }
     this.#books.noteNewFolder(name, synced);
     for (const { step } of files) report.printFile(gotText(step));
@@ -284,13 +317,15 @@ export class FolderChanges {
     const here = contents.get(name);
     if (keep) await this.#keepLoser(step, contents);
     if (here?.sha256 === record.sha256) {
-      const facts = writer.changeMode(record, { name, facts: here.facts });
-      return facts !== undefined && this.#handleGot(step, facts);
+      const mode = this.#decideMode(step, replacing);
+      const facts = writer.changeMode(name, { facts: here.facts, ...mode });
+      return facts !== undefined && this.#handleGot(step, { facts, ...mode });
     }
     const source = contents.get(from);
     // Nothing may be awaited while a file is taken away.
     const leaving = source && await findLeaving(step, replacing);
     if (source !== undefined) this.#assertChangeable(from, contents);
+    const movedMode = source && this.#decideMode(step, replacing);
     const taken = source && writer.take(record, { name: from, facts: source.facts });
     const path = taken ?? writer.newTemporaryPath();
     try {
@@ -298,9 +333,9 @@ export class FolderChanges {
       const types = foldersOf(name).values().map((folder) => tree.look(folder).type);
       const outermost = types.find((type) => type !== "folder") ?? "absent";
       if (outermost !== "absent" && !this.#makeFolders(name)) return false;
-      // A moved file keeps its mode.
-      if (taken !== undefined) return this.#place(step, { path, contents, replaces: leaving });
-      if (!await bodies.copyBody(record, path)) return "wanted";
+      if (taken !== undefined) return this.#place(step, { ...replacing, path, replaces: leaving, mode: movedMode });
+      const create = writer.creatorFor(name, { isOwnerOnly: replacing.ownerOnly.has(record.name) });
+      if (!await bodies.copyBody(record, { path, create })) return "wanted";
       return this.#place(step, { ...replacing, path, replaces: await findLeaving(step, replacing) });
     } finally {
       if (taken !== undefined && exists(path)) writer.putBack(path, from);
@@ -312,7 +347,10 @@ export class FolderChanges {
    * Downloads files, and calls `use` for each. After a failure, waits for all connections: the next plan must not
    * overlap with them.
    */
-  async #download(steps: readonly Get[], use: (result: Received<Get>) => Promise<void>): Promise<void> {
+  async #download(
+    steps: readonly Get[],
+    { ownerOnly, use }: Pick<Placing, "ownerOnly"> & { readonly use: (result: Received<Get>) => Promise<void> },
+  ): Promise<void> {
     const { remote, writer, state, tree } = this.#parts;
     const isPieced = ({ record }: Get) => record.size >= piecedBytesMin;
     const copies = state.findContents(steps.filter(isPieced).map(({ record }) => record.sha256));
@@ -329,6 +367,7 @@ export class FolderChanges {
           request: (client, { record }, options) => currentVersion(client, record, options),
           basesOf,
           temporaryPath: () => writer.newTemporaryPath(),
+          creatorOf: ({ name, record }) => writer.creatorFor(name, { isOwnerOnly: ownerOnly.has(record.name) }),
           syncsLarge: true,
         });
         for await (const result of received) await use(result);
@@ -339,9 +378,13 @@ export class FolderChanges {
 
   /** Writes a new file. Returns whether that was possible. */
   #placeBytes(step: Get, { bytes, ...placing }: Placing & { readonly bytes: Uint8Array }): boolean {
-    const path = this.#parts.writer.newTemporaryPath();
+    const { writer } = this.#parts;
+    const path = writer.newTemporaryPath();
     try {
-      Deno.writeFileSync(path, bytes, { createNew: true });
+      {
+        using file = writer.creatorFor(step.name, { isOwnerOnly: placing.ownerOnly.has(step.record.name) })(path);
+        writeAllSync(file, bytes);
+      }
       return this.#place(step, { ...placing, path, replaces: undefined });
     } finally {
       if (existsSync(path)) Deno.removeSync(path);
@@ -351,10 +394,10 @@ export class FolderChanges {
   /** Renames the complete file at `path` to its name in the folder. Returns whether that was possible. */
   #place(
     step: Get,
-    { path, contents, replaces, ownerOnly }: Partial<Pick<Placing, "ownerOnly">> & {
+    { path, contents, replaces, ownerOnly, mode = this.#decideMode(step, { contents, ownerOnly }) }: Placing & {
       readonly path: string;
-      readonly contents: Contents;
       readonly replaces: Leaving | undefined;
+      readonly mode?: GotMode | undefined;
     },
   ): boolean {
     const { tree, folder, writer } = this.#parts;
@@ -366,12 +409,27 @@ export class FolderChanges {
       !writer.isDetached(other);
     if (filesOfDatabase(name).some(isSaved)) throw new FileChangedError(name);
     if (!this.#makeFolders(name)) return false;
-    const executable = (step.isExecutable ?? isExecutable(record)) || undefined;
-    const placed = { name, path, replaces, isOwnerOnly: ownerOnly?.has(record.name) === true };
-    const facts = writer.place({ ...record, more: withFacts(undefined, { executable }) }, placed);
+    const facts = writer.place(record, { name, path, replaces, ...mode });
     // Somebody has changed the file meanwhile. The ring still has the other content.
     if (facts === undefined) throw new FileChangedError(name);
-    return this.#handleGot(step, facts);
+    return this.#handleGot(step, { facts, ...mode });
+  }
+
+  /** The changes of the mode by a step. Call it while the folder still has the file that the step replaces or moves. */
+  #decideMode(step: Get, { contents, ownerOnly }: Pick<Placing, "contents" | "ownerOnly">): GotMode {
+    const { tree, state } = this.#parts;
+    const { name, record, follows } = step;
+    const before = contents.has(name) ? name : step.from;
+    const [found, synced] = before === undefined ? [] : [tree.findFile(before), state.findFile(follows ?? before)];
+    const isOwnerOnly = ownerOnly.has(record.name);
+    const closes = found && synced && findChmod(found, synced) === "closes";
+    return {
+      isExecutable: step.isExecutable ?? isExecutable(record),
+      isOwnerOnly,
+      opens: !closes && Boolean(found?.closedInode) && synced !== undefined &&
+        findRingChmod(record, synced) === "opens",
+      hasUnsentChmod: closes === true && !isOwnerOnly,
+    };
   }
 
   /**
@@ -389,15 +447,16 @@ export class FolderChanges {
   }
 
   /** Notes that the folder has the file of the ring, and prints it. */
-  #handleGot(step: Get, facts: FileFacts): true {
-    const { report, state } = this.#parts;
+  #handleGot(step: Get, { facts, hasUnsentChmod }: GotMode & { readonly facts: FileFacts }): true {
+    const { report, state, tree } = this.#parts;
     const { name, record, keep } = step;
     const wasOwn = state.findFile(name)?.isOwn === true;
-    const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), isOwn: false };
+    const closedInode = hasUnsentChmod ? "" : tree.findFile(name)?.closedInode;
+    const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), closedInode, isOwn: false };
     this.#books.noteReceived(step, file);
     report.printFile(gotText(step));
     const { what = "" } = wasOwn && !keep ? originOf(record) : {};
-    if (step.isExecutable !== undefined) this.#books.planAgain(name);
+    if (step.isExecutable !== undefined || hasUnsentChmod) this.#books.planAgain(name);
     // The winner may mirror another folder of the ring, and uses its own names.
     const names = ["", ...foldersAbove(record.name)].map((folder) => record.name.slice(folder.length).normalize());
     if (names.some((name) => hasWonConflict(what, name))) {

@@ -2,7 +2,8 @@
  * Writes into the folder of a mirror, so that no program sees a part of a file, and nothing that a program saves is
  * lost.
  *
- * 1. A new file is written in `.ring/tmp`, and then renamed, if its destination is still as the plan expects.
+ * 1. A new file is written in `.ring/tmp`, and then renamed, if its destination is still as the plan expects. It is
+ *    created beside its destination, and moved while it is empty: only so does it get the default ACL of that folder.
  * 2. A file leaves the folder only through one gate, `#giveUp`, which has to be told where else its content is.
  * 3. If the ring has it (`proofs.ts`), or another file here, it stays in `.ring/tmp` for some seconds, as a program may
  *    still have it open.
@@ -18,22 +19,14 @@ import { ignoring } from "../../../runtime/errors.ts";
 import { assertSyncUnsupported, isSystemError, readableNames, syncPath } from "../../../runtime/system/files.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { isShare } from "../../folder/folder_watcher.ts";
-import { mayCloseIn, setgidBit } from "../../folder/owner_only.ts";
-import { isPartName, keptPathIn, removePartsIn } from "../../folder/part_files.ts";
+import { createPart, type ModeChange, modeIn, setgidBit } from "../../folder/owner_only.ts";
+import { type CreateFile, isPartName, keptPathIn, partPathIn, removePartsIn } from "../../folder/part_files.ts";
 import { exists, removeIfExists } from "../../folder/write_file.ts";
 import { ifThere, isMissing, LocalError, localFailure, succeeds } from "../../local_error.ts";
 import { FileChangedError } from "../../send/put_file.ts";
 import type { DatabaseFile } from "../databases/aside_databases.ts";
 import { type FileFacts, sizeAndDate } from "../note/state.ts";
-import {
-  type DiskTraits,
-  factsOf,
-  internalFolder,
-  type LocalTree,
-  type Obstacle,
-  withExecutableBits,
-} from "../notice/local_tree.ts";
-import { isExecutable } from "../plan.ts";
+import { type DiskTraits, factsOf, internalFolder, type LocalTree, type Obstacle } from "../notice/local_tree.ts";
 import { AsideFiles } from "./aside_files.ts";
 import { removeStaged } from "./staged_folder.ts";
 
@@ -48,6 +41,14 @@ export interface Leaving {
   readonly facts: FileFacts;
   /** Where else its content is. The folder has it as a conflict copy, or is about to have it under a new name. */
   readonly keptIn: "ring" | "folder" | "nowhere";
+}
+
+/** The mode that a file gets, compared with that of the file here. */
+export interface ModeOrder extends Pick<ModeChange, "isOwnerOnly" | "isExecutable"> {
+  /** Whether a `chmod` on another computer has opened the file. */
+  readonly opens?: boolean;
+  /** The file whose mode a new name gets, if it exists. By default, a conflict copy gets that of its original. */
+  readonly like?: string;
 }
 
 /** A file that was replaced or deleted by the mirror. */
@@ -119,6 +120,25 @@ export class FolderWriter {
   /** The path for a new temporary file. */
   newTemporaryPath(): string {
     return `${this.#tree.root}/${temporaryFolder}/${++this.#temporaryCount}`;
+  }
+
+  /** The function that creates the temporary file for a name. */
+  creatorFor(name: string, { isOwnerOnly, like }: ModeOrder = {}): CreateFile {
+    const tree = this.#tree;
+    if (!tree.traits.keepsModes) return (path) => createPart(path, {});
+    return (path) => {
+      // A folder that is created later inherits the default ACL and the group, too.
+      const beside = partPathIn(tree.pathOf(tree.findNearestFolder(name)));
+      const file = createPart(beside, { isOwnerOnly, replacedMode: this.#findModeFor(name, like) });
+      try {
+        Deno.renameSync(beside, path);
+        return file;
+      } catch (error) {
+        file.close();
+        removeIfExists(beside);
+        throw error;
+      }
+    };
   }
 
   /** Where an interrupted download of a file leaves its part. */
@@ -196,7 +216,10 @@ export class FolderWriter {
     this.aside.makeSpace(files.reduce((sum, { facts }) => sum + facts.size, 0));
     const database = await databases.prepare(name, { files, movedAt: this.#clock.date() });
     try {
-      for (const file of files) await this.#copy(file, file.copy);
+      for (const file of files) {
+        this.creatorFor(name + file.ending)(file.copy).close();
+        await this.#copy(file, file.copy);
+      }
       if (files.some(({ ending, facts }) => !tree.isUnchanged(name + ending, facts))) throw new FileChangedError(name);
       for (const file of files) tree.probe(name + file.ending, () => databases.link(database, file));
     } catch (error) {
@@ -262,29 +285,22 @@ export class FolderWriter {
 
   /**
    * Renames the complete file at `path` to `name`, which must be the file `replaces`, or else be free. Returns its new
-   * facts; `undefined` if somebody has changed the name meanwhile. `isOwnerOnly` closes a new file to other users.
+   * facts; `undefined` if somebody has changed the name meanwhile.
    */
   place(
     record: FileRecord,
-    { name, path, replaces, isOwnerOnly = false }: {
+    { name, path, replaces, ...order }: ModeOrder & {
       readonly name: string;
       readonly path: string;
       readonly replaces: Leaving | undefined;
-      readonly isOwnerOnly?: boolean;
     },
   ): FileFacts | undefined {
     const { modified } = record;
     if (modified !== undefined) Deno.utimeSync(path, new Date(), new Date(modified));
     if (!this.#tree.isUnchanged(name, replaces?.facts)) return undefined;
     const target = this.#tree.pathOf(name);
-    // A file that only its owner could read stays so.
     this.#setGroup(path, { target, isNew: replaces === undefined });
-    const original = originalOf(name);
-    const likeNew = original !== name && this.#tree.findFacts(original) ? this.#tree.pathOf(original) : path;
-    this.#setMode(path, { record, like: replaces === undefined ? likeNew : target });
-    if (isOwnerOnly && replaces === undefined && this.#tree.traits.keepsModes && mayCloseIn(dirname(target))) {
-      Deno.chmodSync(path, (Deno.lstatSync(path).mode ?? 0) & 0o700);
-    }
+    this.#setMode(path, { name, ...order });
     const facts = factsOf(Deno.lstatSync(path));
     try {
       if (replaces === undefined) Deno.renameSync(path, target);
@@ -298,14 +314,11 @@ export class FolderWriter {
     return info === undefined ? facts : { ...facts, changed: factsOf(info).changed };
   }
 
-  /** Gives a file the executable bit of a record, if it still has these facts. Returns its new facts. */
-  changeMode(
-    record: Pick<FileRecord, "more">,
-    { name, facts }: { name: string; facts: FileFacts },
-  ): FileFacts | undefined {
+  /** Changes the mode of a file, if it still has these facts. Returns its new facts. */
+  changeMode(name: string, { facts, ...order }: ModeOrder & { readonly facts: FileFacts }): FileFacts | undefined {
     if (!this.#tree.isUnchanged(name, facts)) return undefined;
     const path = this.#tree.pathOf(name);
-    this.#setMode(path, { record, like: path });
+    this.#setMode(path, { name, ...order });
     return { ...facts, changed: factsOf(Deno.lstatSync(path)).changed };
   }
 
@@ -318,14 +331,19 @@ export class FolderWriter {
     ignoring([Deno.errors.PermissionDenied], () => Deno.chownSync(path, null, gid));
   }
 
-  /** Gives `path` the permissions of `like`, and the executable bit of `record`. */
-  #setMode(path: string, { record, like }: { record: Pick<FileRecord, "more">; like: string }): void {
+  /** Gives the file at `path` its mode for a name whose folder exists. */
+  #setMode(path: string, { name, like, opens, ...change }: ModeOrder & { readonly name: string }): void {
     if (!this.#tree.traits.keepsModes) return;
-    const before = (Deno.lstatSync(like).mode ?? 0) & 0o777;
-    const isAsWanted = ((before & 0o100) !== 0) === isExecutable(record);
-    if (isAsWanted && like === path) return;
-    const changed = isExecutable(record) ? withExecutableBits(before) : before & 0o666;
-    Deno.chmodSync(path, isAsWanted ? before : changed);
+    const [folder, own] = [dirname(this.#tree.pathOf(name)), (Deno.lstatSync(path).mode ?? 0) & 0o777];
+    const opensTo = opens ? findUsualMode(folder) : undefined;
+    const mode = modeIn(folder, { mode: this.#findModeFor(name, like) ?? own, opensTo, ...change });
+    if (mode !== own) Deno.chmodSync(path, mode);
+  }
+
+  /** The mode of the file with a name, or else of the file `like`; `undefined` if there is neither. */
+  #findModeFor(name: string, like = originalOf(name)): number | undefined {
+    const existing = [...new Set([name, like])].find((one) => this.#tree.findFile(one));
+    return existing === undefined ? undefined : Deno.lstatSync(this.#tree.pathOf(existing)).mode ?? undefined;
   }
 
   /** Deletes a file, if it still has these facts. Returns whether it has. */
@@ -388,6 +406,14 @@ export class FolderWriter {
     const written = [...this.#replaced].filter(([path, { facts }]) => exists(path) && isWritten(path, facts));
     return written.map(([path, { record }]) => [path, record]);
   }
+}
+
+/** The mode that a new file gets in a folder: by the umask, or by the default ACL. */
+function findUsualMode(folder: string): number {
+  const path = partPathIn(folder);
+  using file = createPart(path, {});
+  Deno.removeSync(path);
+  return file.statSync().mode ?? 0;
 }
 
 /** Explains the error with which FAT and exFAT refuse some characters. Returns other errors as they are. */

@@ -18,6 +18,7 @@ import { syncPath } from "../../../runtime/system/files.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { syncDirectory } from "../../../storage/system/data_directory.ts";
 import { randomId } from "../../../storage/store.ts";
+import type { CreateFile } from "../../folder/part_files.ts";
 import { hashFile } from "../../folder/read_file.ts";
 import { exists } from "../../folder/write_file.ts";
 import { ifThere, isMissing, LocalError, localFailure } from "../../local_error.ts";
@@ -55,11 +56,14 @@ export class LocalBodies {
     return findBodies(this.#sharing, body).length > 0;
   }
 
-  /** Copies a body to `path`. Returns whether that was possible. */
-  async copyBody(body: Body, path: string): Promise<boolean> {
+  /** Copies a body to a new file at `path`. Returns whether that was possible. */
+  async copyBody(
+    body: Body,
+    { path, create }: { readonly path: string; readonly create: CreateFile },
+  ): Promise<boolean> {
     const [source] = findBodies(this.#folders, body);
     if (source === undefined) return false;
-    Deno.createSync(path).close();
+    create(path).close();
     const { mode } = Deno.statSync(path);
     try {
       return await copyChecked(source, { path, sha256: body.sha256, mode });

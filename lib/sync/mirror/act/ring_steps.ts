@@ -25,7 +25,7 @@ export async function stepsToSend(
     readonly kept: KeptContents;
   },
 ): Promise<SentSteps> {
-  const { ring } = parts;
+  const { ring, state } = parts;
   const puts = steps.filter((step) => step.type === "put");
   const removals = new Map(steps.flatMap((step) => step.type === "remove" ? [[step.name, step]] : []));
   const folders = new FolderIdentities(parts);
@@ -52,7 +52,9 @@ export async function stepsToSend(
     const source = sources.get(put);
     const upload = uploadOf(put.name, { ...parts, content });
     const body = kept.find(put.name, sha256);
-    const fields = fieldsOf(put, { source, upload });
+    // A file that is moved, or gets another executable bit, keeps its mark or its lack of one, unless it was open.
+    const closes = upload.isOwnerOnly && !(source && state.findFile(put.from ?? "")?.closedInode);
+    const fields = fieldsOf(put, { source, upload: { ...upload, isOwnerOnly: closes } });
     const base = {
       name: upload.name,
       replaces,
@@ -69,8 +71,7 @@ export async function stepsToSend(
         ...base,
         ...optional("content", body && { body, modified: Math.max(0, content.facts.modified) }),
         ...optional("fields", fields),
-        // A moved file keeps its mark.
-        ...(source && { isOwnerOnly: undefined }),
+        isOwnerOnly: closes,
         ...optional("renamedFrom", oldName && ring.nameInRing(oldName)),
       };
     if (removal === undefined) others.set(step, [put]);
@@ -101,14 +102,16 @@ export function stepsToJudge(
 /** The upload of a file of the folder, if it still has this content. */
 export function uploadOf(
   name: string,
-  { tree, ring, content: { sha256, facts } }: Pick<MirrorParts, "tree" | "ring"> & { readonly content: Content },
+  { tree, ring, content }: Pick<MirrorParts, "tree" | "ring"> & { readonly content: Content },
 ): Upload {
+  const { sha256, facts, closedInode } = content;
   return {
     type: "upload",
     name: ring.nameInRing(name),
     path: tree.pathOf(name),
     size: facts.size,
-    isOwnerOnly: tree.isOwnerOnly(name),
+    // The file may have been closed since the plan.
+    isOwnerOnly: Boolean(closedInode || tree.findFile(name)?.closedInode),
     mirrored: {},
     expected: { sha256, isUnchanged: () => tree.isUnchanged(name, facts) },
   };
@@ -140,12 +143,13 @@ async function findSources(
 
 /** The fields that a file takes from its `source`, and those for its mode; `undefined` if there are none. */
 function fieldsOf(
-  { isExecutable }: Put,
+  { isExecutable, opens, replaces }: Put,
   { source, upload: { name, isOwnerOnly } }: { readonly source: FileRecord | undefined; readonly upload: Upload },
 ): FileFields | undefined {
-  const mode = { executable: isExecutable || undefined, ...(isOwnerOnly && { ownerOnly: true }) };
+  const mark = isOwnerOnly ? { ownerOnly: true } : opens && { ownerOnly: false, opened: replaces };
+  const mode = { executable: isExecutable || undefined, ...mark };
   const more = withFacts(source && factsWithoutOrigin(source), mode);
-  if (source === undefined) return isExecutable || isOwnerOnly ? { more } : undefined;
+  if (source === undefined) return isExecutable || mark ? { more } : undefined;
   const contentType = extname(name) === extname(source.name)
     ? source.contentType
     : storedContentType(name, { isUtf8: source.contentType.endsWith("utf-8") });

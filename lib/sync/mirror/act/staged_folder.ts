@@ -4,14 +4,16 @@
  * one.
  *
  * - It replaces nothing. The name has to be free, and Linux refuses the rename if a file has appeared there since.
+ * - It is created beside its place, and moved while it is empty. So it has the default ACL and the group of its parent.
  * - It has only copies of the ring's files. So the next start removes what a crash has left.
  */
 import { existsSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { ifFound } from "../../../storage/system/data_directory.ts";
-import { mayCloseIn, ownerOnlyMode, setgidBit } from "../../folder/owner_only.ts";
-import type { FileFacts } from "../note/state.ts";
-import { type DiskTraits, factsOf, internalFolder, type LocalTree, withExecutableBits } from "../notice/local_tree.ts";
+import { writeAllSync } from "../../../runtime/write_all.ts";
+import { createPart, modeIn } from "../../folder/owner_only.ts";
+import { partPathIn } from "../../folder/part_files.ts";
+import { type DiskTraits, internalFolder, type LocalTree } from "../notice/local_tree.ts";
 
 /** The folder for new folders. `.ring/tmp` has only files. */
 const stagingFolder = `${internalFolder}/new`;
@@ -38,42 +40,41 @@ export function removeStaged(root: string): void {
 /** One such folder. Disposing of it removes it, unless it was placed. Its methods throw the errors of the system. */
 export class StagedFolder implements Disposable {
   readonly #tree: LocalTree;
+  readonly #name: string;
   readonly #path: string;
   #isPlaced = false;
 
-  constructor(tree: LocalTree) {
+  constructor(tree: LocalTree, name: string) {
     this.#tree = tree;
+    this.#name = name;
     this.#path = `${tree.root}/${stagingFolder}/${crypto.randomUUID()}`;
     // Not recursive: `.ring` must not be created again if its disk is gone.
     if (!existsSync(dirname(this.#path))) Deno.mkdirSync(dirname(this.#path), { mode: 0o700 });
-    Deno.mkdirSync(this.#path);
+    const beside = partPathIn(tree.pathOf(tree.findNearestFolder(name)));
+    Deno.mkdirSync(beside);
+    try {
+      Deno.renameSync(beside, this.#path);
+    } catch (error) {
+      Deno.removeSync(beside);
+      throw error;
+    }
   }
 
-  /** Writes the file that will have this name. Returns its facts, which the rename of its folder does not change. */
-  add(name: string, { bytes, modified, isExecutable, isOwnerOnly }: NewFile): FileFacts {
+  /** Writes the file that will have this name. Returns its status, which the rename of its folder does not change. */
+  add(name: string, { bytes, modified, isExecutable, isOwnerOnly }: NewFile): Deno.FileInfo {
     const path = `${this.#path}/${basename(this.#tree.pathOf(name))}`;
-    Deno.writeFileSync(path, bytes, {
-      createNew: true,
-      ...(isOwnerOnly && mayCloseIn(this.#path) && { mode: ownerOnlyMode }),
-    });
-    if (modified !== undefined) Deno.utimeSync(path, new Date(), new Date(modified));
-    if (isExecutable) Deno.chmodSync(path, withExecutableBits(Deno.lstatSync(path).mode ?? 0));
-    return factsOf(Deno.lstatSync(path));
+    using file = createPart(path, { isOwnerOnly });
+    writeAllSync(file, bytes);
+    if (modified !== undefined) file.utimeSync(new Date(), new Date(modified));
+    if (isExecutable) Deno.chmodSync(path, modeIn(this.#path, { mode: file.statSync().mode ?? 0, isExecutable }));
+    return file.statSync();
   }
 
-  /** Renames the folder to a name whose parent exists. Returns whether that was possible. */
-  place(name: string): boolean {
-    const target = this.#tree.pathOf(name);
-    if (!this.#fitsInto(dirname(target)) || this.#tree.look(name).type !== "absent") return false;
-    Deno.renameSync(this.#path, target);
+  /** Renames the folder to its name, whose parent has to exist. Returns whether that was possible. */
+  place(): boolean {
+    if (this.#tree.look(this.#name).type !== "absent") return false;
+    Deno.renameSync(this.#path, this.#tree.pathOf(this.#name));
     return this.#isPlaced = true;
-  }
-
-  /** Whether the folder is as if it were created in `parent`. A shared one passes on its group, or more permissions. */
-  #fitsInto(parent: string): boolean {
-    const [own, outer] = [Deno.lstatSync(this.#path), Deno.lstatSync(parent)];
-    const [mode, outerMode] = [own.mode ?? 0, outer.mode ?? 0];
-    return own.gid === outer.gid && (mode & setgidBit) === (outerMode & setgidBit) && (outerMode & ~mode) === 0;
   }
 
   [Symbol.dispose](): void {

@@ -28,7 +28,7 @@ import type { Planned } from "../mirror.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { unknownChangeTime } from "../note/state.ts";
 import { internalFolder } from "../notice/local_tree.ts";
-import { type Entry, type FolderStep, isExecutable, type RingStep } from "../plan.ts";
+import { type Entry, findRingChmod, type FolderStep, isExecutable, type RingStep } from "../plan.ts";
 import { findRepository } from "../report/left_repositories.ts";
 import { undoText } from "../report/notes.ts";
 import { mayGainReaders } from "../report/published_files.ts";
@@ -185,7 +185,13 @@ export class RenamedFolders {
     const isSaved = folder.rewritten.has(name) || this.#steps.get(name)?.type === "put";
     const facts = isSaved ? { ...synced.facts, changed: unknownChangeTime } : synced.facts;
     const { sha256, isExecutable, isOwn } = synced;
-    if (record) this.#books.noteEqual(to, record, { sha256, facts, isExecutable, isOwn: isOwn && isLog(name) });
+    // A change of the mode by the ring follows as a step. So does a `chmod` here that has closed the file.
+    const closedInode = changedAt !== undefined && synced.closedInode === "" ? "" : tree.findFile(to)?.closedInode;
+    const newest = ring.changed.get(to);
+    const changesMode = newest && closedInode !== undefined &&
+      findRingChmod(newest, synced) === (closedInode ? "opens" : "closes");
+    const file = { sha256, facts, isExecutable, closedInode, isOwn: isOwn && isLog(name) };
+    if (record) this.#books.noteEqual(to, changesMode ? synced : record, file);
     if (changedAt !== undefined) folder.noteChanged(to, changedAt);
     else if (!record || !tree.isUnchanged(to, facts)) this.#books.planAgain(to);
     // The old name may have got a new file meanwhile.

@@ -10,8 +10,9 @@ import { ignoring } from "../../../runtime/errors.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { infoOf } from "../../folder/folder_survey.ts";
 import { isOwnerOnly } from "../../folder/owner_only.ts";
-import { isMissing, LocalError, localFailure, unlessRefused } from "../../local_error.ts";
-import { type FileFacts, isSameFile, sizeAndDate } from "../note/state.ts";
+import { isMissing, LocalError, localFailure } from "../../local_error.ts";
+import { type FileFacts, isSameFile, sizeAndDate, type SyncedFile } from "../note/state.ts";
+import type { Chmod } from "../plan.ts";
 
 /** The folder for the state, and for files that are being downloaded or were just replaced. */
 export const internalFolder = ".ring";
@@ -22,6 +23,9 @@ export interface FoundFile {
   readonly facts: FileFacts;
   /** `undefined` if the disk keeps no permissions. */
   readonly isExecutable: boolean | undefined;
+  /** Its inode if only its owner may read it (`owner_only.ts`), or else empty; `undefined` on such a disk, too. */
+  readonly closedInode: string | undefined;
+  readonly inode: string;
 }
 
 /** The result of {@linkcode LocalTree.look}. For the `inode` of a folder, see `folder_identity.ts`. */
@@ -59,8 +63,8 @@ export class LocalTree {
   readonly #spellings = new Map<string, Set<string>>();
   /** The last parts of the names that are encoded in another way here. */
   readonly #spelled = new Map<string, string>();
-  /** The folders that were found since {@linkcode refresh}. */
-  readonly #folders = new Set<string>();
+  /** The folders that were found since {@linkcode refresh}, and whether they, or a folder above, are closed. */
+  readonly #folders = new Map<string, boolean>();
   /** The exact names in some folders of a disk that ignores case. */
   readonly #listings = new Map<string, ReadonlySet<string>>();
   /** One entry of each folder, for {@linkcode hasEntry}. */
@@ -104,17 +108,16 @@ export class LocalTree {
       if (this.traits.ignoresCase && !this.#hasSpelling(name)) return { type: "spelling" };
       if (info.isFile) {
         const isExecutable = this.traits.keepsModes ? ((info.mode ?? 0) & 0o100) !== 0 : undefined;
-        const [facts, probed] = [factsOf(info), this.#probed.get(name)];
-        return { type: "file", facts: probed && isSameFile(facts, probed.real) ? probed.before : facts, isExecutable };
+        const [real, probed] = [factsOf(info), this.#probed.get(name)];
+        const facts = probed && isSameFile(real, probed.real) ? probed.before : real;
+        return { type: "file", facts, isExecutable, closedInode: this.closedInodeOf(name, info), inode: inodeOf(info) };
       }
       if (!info.isDirectory) return { type: "link" };
       // The files of another disk would count as deleted whenever it is not mounted.
       if (info.dev !== this.#device) return { type: "otherDisk" };
-      this.#folders.add(name);
+      this.#folders.set(name, name !== "" && (this.#folders.get(parent) === true || isOwnerOnly(info)));
       // FAT has other inodes after each mount.
-      if (!this.traits.keepsModes) return { type: "folder", inode: "" };
-      const born = info.birthtime?.getTime();
-      return { type: "folder", inode: born ? `${info.ino} ${born}` : `${info.ino}` };
+      return { type: "folder", inode: this.traits.keepsModes ? inodeOf(info) : "" };
     } catch (error) {
       // A name that is not UTF-8 is listed with replacement characters, and cannot be opened.
       const isUnreadable = name.includes("\ufffd") && this.#hasSpelling(name);
@@ -123,16 +126,26 @@ export class LocalTree {
     }
   }
 
-  /** The facts of a file; `undefined` if there is none, or it cannot be read. */
-  findFacts(name: string): FileFacts | undefined {
+  /** The file with a name; `undefined` if there is none, or it cannot be read. */
+  findFile(name: string): FoundFile | undefined {
     const found = ignoring([LocalError], () => this.look(name));
-    return found?.type === "file" ? found.facts : undefined;
+    return found?.type === "file" ? found : undefined;
   }
 
-  /** Whether only its owner may read a file; `undefined` if the disk keeps no permissions, or the file is gone. */
-  isOwnerOnly(name: string): boolean | undefined {
-    // The upload of the file reports an error.
-    return this.traits.keepsModes ? unlessRefused(() => isOwnerOnly(Deno.lstatSync(this.pathOf(name)))) : undefined;
+  /** The facts of {@linkcode findFile}. */
+  findFacts(name: string): FileFacts | undefined {
+    return this.findFile(name)?.facts;
+  }
+
+  /** The `closedInode` of a file whose folder was just looked at. */
+  closedInodeOf(name: string, info: Deno.FileInfo): string | undefined {
+    if (!this.traits.keepsModes) return undefined;
+    return isOwnerOnly(info) || this.#folders.get(parentOf(name)) ? inodeOf(info) : "";
+  }
+
+  /** The innermost folder of a name that exists; empty for the mirrored folder itself. */
+  findNearestFolder(name: string): string {
+    return foldersOf(name).findLast((folder) => this.look(folder).type === "folder") ?? "";
   }
 
   /** Whether a folder is absent, and nothing is in the way of creating it. */
@@ -248,7 +261,20 @@ export function factsOf({ size, mtime, ctime }: Deno.FileInfo): FileFacts {
   return { size, modified: mtime?.getTime() ?? 0, changed: ctime?.getTime() ?? 0 };
 }
 
-/** The permissions of a file that becomes executable. Everybody who may read it may run it, as with git. */
-export function withExecutableBits(mode: number): number {
-  return (mode & 0o777) | (mode & 0o444) >> 2;
+/** The identity of a file or a folder. The number of an inode is soon used again, so its time of creation is added. */
+function inodeOf({ ino, birthtime }: Deno.FileInfo): string {
+  const born = birthtime?.getTime();
+  return born ? `${ino} ${born}` : `${ino}`;
+}
+
+/**
+ * The `chmod` of a file, or of a folder above it, since the state had this `closedInode`. A file with another inode was
+ * saved by renaming, copied or restored. That may close it, but nobody has chosen to open it.
+ */
+export function findChmod(
+  { closedInode, inode }: FoundFile,
+  { closedInode: before }: Pick<SyncedFile, "closedInode">,
+): Chmod | undefined {
+  if (closedInode === "") return before === inode ? "opens" : undefined;
+  return closedInode !== undefined && before === "" ? "closes" : undefined;
 }

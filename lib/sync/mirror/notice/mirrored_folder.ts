@@ -12,6 +12,7 @@ import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { forEachInTurns, Turns } from "../../../runtime/turn.ts";
 import { FolderWatcher } from "../../folder/folder_watcher.ts";
+import { isPartName } from "../../folder/part_files.ts";
 import type { Reason } from "../../folder/selection.ts";
 import type { FolderEvent } from "../../folder/watches.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
@@ -19,7 +20,7 @@ import { Seal } from "../note/seal.ts";
 import { isSameFile, sizeAndDate, type SyncedFile } from "../note/state.ts";
 import { withoutReported } from "../report/left_repositories.ts";
 import { beforeStart } from "../wait/waiting.ts";
-import { type Found, internalFolder } from "./local_tree.ts";
+import { findChmod, type Found, internalFolder } from "./local_tree.ts";
 
 /** A file that its program leaves open is complete after this pause, in milliseconds. */
 const pauseMs = 10_000;
@@ -233,7 +234,7 @@ export class MirroredFolder implements Disposable {
   #handleEvent(event: FolderEvent): void {
     const { tree, alarm } = this.#parts;
     const own = `${tree.root}/${internalFolder}/`;
-    const paths = event.paths.filter((path) => !path.startsWith(own));
+    const paths = event.paths.filter((path) => !path.startsWith(own) && !isPartName(basename(path)));
     if (paths.length === 0 && event.flag !== "rescan") return;
     const at = this.#touchedAt = this.#parts.clock.now();
     const endsWrite = event.kind === (system.watcher.reportsClose ? "access" : "modify");
@@ -456,14 +457,21 @@ export class MirroredFolder implements Disposable {
   }
 
   #isSynced(name: string): boolean {
-    const synced = this.#parts.state.findFile(name);
-    return synced !== undefined && isAsSynced(this.#parts.tree.look(name), synced);
+    const { state, tree } = this.#parts;
+    const synced = state.findFile(name);
+    if (synced === undefined) return false;
+    const found = tree.look(name);
+    if (found.type !== "file" || !isAsSynced(found, synced)) return false;
+    // The state did not know the mode, or has that of the file which this one was copied from.
+    const { closedInode } = found;
+    if (closedInode !== synced.closedInode) state.noteFile(name, { ...synced, closedInode });
+    return true;
   }
 }
 
 function isAsSynced(found: Found, synced: SyncedFile): boolean {
   return found.type === "file" && isSameFile(found.facts, synced.facts) &&
-    (found.isExecutable ?? synced.isExecutable) === synced.isExecutable;
+    (found.isExecutable ?? synced.isExecutable) === synced.isExecutable && findChmod(found, synced) === undefined;
 }
 
 function newSearch(kind: keyof typeof toldReasons): Search {

@@ -10,7 +10,7 @@ import type { Remote } from "../../../client/remote.ts";
 import { RingError } from "../../../client/ring_error.ts";
 import { markerNameOf } from "../../../protocol/internal_files/marker.ts";
 import { internalNames } from "../../../protocol/internal_files/names.ts";
-import { withFacts } from "../../../protocol/records/facts.ts";
+import { factOf, withFacts } from "../../../protocol/records/facts.ts";
 import { isInternalFile, nameError, namesText } from "../../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../../protocol/requests.ts";
 import { SharedTexts } from "../../../protocol/wire/shared_texts.ts";
@@ -438,7 +438,9 @@ export class MirroredRing {
     this.#changed.delete(name);
     if (record.deleted) return this.#state.noteDeleted(name, stamp);
     const facts = { size, modified, changed: 0 };
-    this.#state.noteFile(name, { sha256, stamp, facts, isExecutable: isExecutable(record), isOwn: false });
+    // The lost change may have been a `chmod` that closed the file.
+    const closedInode = factOf(record, "ownerOnly") ? undefined : "";
+    this.#state.noteFile(name, { sha256, stamp, facts, isExecutable: isExecutable(record), closedInode, isOwn: false });
   }
 
   async #compareMarkers(client: RingClient, status: StatusAnswer): Promise<void> {

@@ -43,8 +43,15 @@ export async function withAncestry(entries: readonly Entry[], parts: MirrorParts
       if (!isKnown || mayBeForked || isOverlooked(entry)) open.push(entry);
     }
   });
-  if (open.length > 0) {
+  // A key that may only read cannot send a `chmod`. The mode then changes only here.
+  const chmods = parts.hasKey ? entries.filter((entry) => entry.local?.chmod && !isContested(entry)) : [];
+  if (open.length + chmods.length > 0) {
     await remote.ask(async (client) => {
+      for await (
+        const [entry, versions] of askEach(chmods, ({ name }) => listVersions(client, ring.nameInRing(name)))
+      ) {
+        if (versions === undefined) corrected.set(entry, { ...entry, isReadOnly: true });
+      }
       const found = askEach(open, (entry) => checkVersions(client, entry));
       for await (const [entry, checked] of found) corrected.set(entry, checked);
       const unrelated = open.filter((entry) => corrected.get(entry)?.descent === "unrelated")
