@@ -7,7 +7,8 @@
  *    and to copies (`lib/files/access/owner_marks.ts`).
  * 3. A marked file is closed when it arrives on a disk, unless it is published, or its folder has the setgid bit: those
  *    are meant to be shared.
- * 4. Only a `chmod` that a mirror sees ends the mark, with the fact `opened` (`../mirror/plan.ts`).
+ * 4. Only a `chmod` that a mirror sees ends the mark, with the fact `opened` (`../mirror/plan.ts`). It has to let all
+ *    users read: a group, or a user in an ACL, would not be the same on another computer.
  *
  * In all other respects, a replaced file keeps its mode, and a new one gets that of any new file in its folder.
  */
@@ -21,9 +22,18 @@ import { findPublic } from "../public_places.ts";
 /** The bit of a folder that passes its group on to new files. */
 export const setgidBit = 0o2000;
 
-/** Whether neither the group nor other users may read a file, or enter a folder. */
-export function isOwnerOnly({ mode, isDirectory }: Pick<Deno.FileInfo, "mode" | "isDirectory">): boolean {
-  return system.hasModes && mode !== null && (mode & (isDirectory ? 0o011 : 0o044)) === 0;
+/** The bits of {@linkcode readersOf}. */
+export const readerBits = { nobody: 0, others: 0o004, all: 0o044 } as const;
+
+/** Who besides its owner may read a file, or enter a folder: the bits that let the group and others read. */
+export function readersOf({ mode, isDirectory }: Pick<Deno.FileInfo, "mode" | "isDirectory">): number {
+  if (!system.hasModes || mode === null) return readerBits.all;
+  return (isDirectory ? mode << 2 : mode) & readerBits.all;
+}
+
+/** Whether a file is closed. `above` are the readers whom the folders above it let in. */
+export function isOwnerOnly(info: Deno.FileInfo, above: number = readerBits.all): boolean {
+  return (readersOf(info) & above) === readerBits.nobody;
 }
 
 /** The names of the records that have the mark, and are not published. Asks the ring only if one has the mark. */

@@ -89,6 +89,18 @@ testAsOwner(
   },
 );
 
+testAsOwner("a chmod for a group opens nothing elsewhere, but a later one for all does", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner, privateMirror);
+  save(owner, { "a/key": "600", "a/diary/may": "644" });
+  const rows = [["600", "700", "600"], ["640", "750", "600"], ["644", "755", "644"]] as const;
+  for (const [file, folder, expected] of rows) {
+    chmod(owner, { "a/key": file, "a/diary": folder });
+    await mirrors.pass(20_000);
+    assertModes(owner, { "a/key": file, "b/key": expected, "b/diary/may": expected });
+    await assertAtRest(mirrors);
+  }
+});
+
 testAsOwner("a chmod arrives together with an edit, and keeps a file executable", async (owner) => {
   await using mirrors = await mirrorsWith(owner, { "a/key": "644", "a/run": "700" });
   save(owner, { "a/key": "600", "a/run": "755" }, "edited");

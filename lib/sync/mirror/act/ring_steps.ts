@@ -111,7 +111,7 @@ export function uploadOf(
     path: tree.pathOf(name),
     size: facts.size,
     // The file may have been closed since the plan.
-    isOwnerOnly: Boolean(closedInode || tree.findFile(name)?.closedInode),
+    isOwnerOnly: Boolean(tree.findFile(name)?.closedInode ?? closedInode),
     mirrored: {},
     expected: { sha256, isUnchanged: () => tree.isUnchanged(name, facts) },
   };

@@ -9,7 +9,7 @@ import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
 import { ignoring } from "../../../runtime/errors.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { infoOf } from "../../folder/folder_survey.ts";
-import { isOwnerOnly } from "../../folder/owner_only.ts";
+import { isOwnerOnly, readerBits, readersOf } from "../../folder/owner_only.ts";
 import { isMissing, LocalError, localFailure } from "../../local_error.ts";
 import { type FileFacts, isSameFile, sizeAndDate, type SyncedFile } from "../note/state.ts";
 import type { Chmod } from "../plan.ts";
@@ -25,6 +25,8 @@ export interface FoundFile {
   readonly isExecutable: boolean | undefined;
   /** Its inode if only its owner may read it (`owner_only.ts`), or else empty; `undefined` on such a disk, too. */
   readonly closedInode: string | undefined;
+  /** Whether all users may read it, and not only a group. */
+  readonly isForAll: boolean;
   readonly inode: string;
 }
 
@@ -63,8 +65,8 @@ export class LocalTree {
   readonly #spellings = new Map<string, Set<string>>();
   /** The last parts of the names that are encoded in another way here. */
   readonly #spelled = new Map<string, string>();
-  /** The folders that were found since {@linkcode refresh}, and whether they, or a folder above, are closed. */
-  readonly #folders = new Map<string, boolean>();
+  /** The folders that were found since {@linkcode refresh}, with the readers who may reach their files. */
+  readonly #folders = new Map<string, number>();
   /** The exact names in some folders of a disk that ignores case. */
   readonly #listings = new Map<string, ReadonlySet<string>>();
   /** One entry of each folder, for {@linkcode hasEntry}. */
@@ -110,12 +112,14 @@ export class LocalTree {
         const isExecutable = this.traits.keepsModes ? ((info.mode ?? 0) & 0o100) !== 0 : undefined;
         const [real, probed] = [factsOf(info), this.#probed.get(name)];
         const facts = probed && isSameFile(real, probed.real) ? probed.before : real;
-        return { type: "file", facts, isExecutable, closedInode: this.closedInodeOf(name, info), inode: inodeOf(info) };
+        const isForAll = (readersOf(info) & this.#readersAbove(name) & readerBits.others) !== 0;
+        const closedInode = this.closedInodeOf(name, info);
+        return { type: "file", facts, isExecutable, closedInode, isForAll, inode: inodeOf(info) };
       }
       if (!info.isDirectory) return { type: "link" };
       // The files of another disk would count as deleted whenever it is not mounted.
       if (info.dev !== this.#device) return { type: "otherDisk" };
-      this.#folders.set(name, name !== "" && (this.#folders.get(parent) === true || isOwnerOnly(info)));
+      this.#folders.set(name, readersOf(info) & this.#readersAbove(name));
       // FAT has other inodes after each mount.
       return { type: "folder", inode: this.traits.keepsModes ? inodeOf(info) : "" };
     } catch (error) {
@@ -140,7 +144,12 @@ export class LocalTree {
   /** The `closedInode` of a file whose folder was just looked at. */
   closedInodeOf(name: string, info: Deno.FileInfo): string | undefined {
     if (!this.traits.keepsModes) return undefined;
-    return isOwnerOnly(info) || this.#folders.get(parentOf(name)) ? inodeOf(info) : "";
+    return isOwnerOnly(info, this.#readersAbove(name)) ? inodeOf(info) : "";
+  }
+
+  #readersAbove(name: string): number {
+    const parent = parentOf(name);
+    return parent === "" ? readerBits.all : this.#folders.get(parent) ?? readerBits.all;
   }
 
   /** The innermost folder of a name that exists; empty for the mirrored folder itself. */
@@ -272,9 +281,15 @@ function inodeOf({ ino, birthtime }: Deno.FileInfo): string {
  * saved by renaming, copied or restored. That may close it, but nobody has chosen to open it.
  */
 export function findChmod(
-  { closedInode, inode }: FoundFile,
+  { closedInode, isForAll, inode }: FoundFile,
   { closedInode: before }: Pick<SyncedFile, "closedInode">,
 ): Chmod | undefined {
-  if (closedInode === "") return before === inode ? "opens" : undefined;
+  if (closedInode === "") return isForAll && before === inode ? "opens" : undefined;
   return closedInode !== undefined && before === "" ? "closes" : undefined;
+}
+
+/** The `closedInode` for the state. It stays while a file is opened only to a group, so that a later `chmod` counts. */
+export function nextClosedInode(found: FoundFile, synced: SyncedFile | undefined): string | undefined {
+  const { closedInode, isForAll, inode } = found;
+  return closedInode === "" && !isForAll && synced?.closedInode === inode ? inode : closedInode;
 }

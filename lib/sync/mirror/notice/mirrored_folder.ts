@@ -20,7 +20,7 @@ import { Seal } from "../note/seal.ts";
 import { isSameFile, sizeAndDate, type SyncedFile } from "../note/state.ts";
 import { withoutReported } from "../report/left_repositories.ts";
 import { beforeStart } from "../wait/waiting.ts";
-import { findChmod, type Found, internalFolder } from "./local_tree.ts";
+import { findChmod, type Found, internalFolder, nextClosedInode } from "./local_tree.ts";
 
 /** A file that its program leaves open is complete after this pause, in milliseconds. */
 const pauseMs = 10_000;
@@ -463,7 +463,7 @@ export class MirroredFolder implements Disposable {
     const found = tree.look(name);
     if (found.type !== "file" || !isAsSynced(found, synced)) return false;
     // The state did not know the mode, or has that of the file which this one was copied from.
-    const { closedInode } = found;
+    const closedInode = nextClosedInode(found, synced);
     if (closedInode !== synced.closedInode) state.noteFile(name, { ...synced, closedInode });
     return true;
   }

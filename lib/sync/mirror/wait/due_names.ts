@@ -17,7 +17,7 @@ import { batchBytesMax, type Transfers } from "../act/transfers.ts";
 import { FolderIdentities } from "../folders/folder_identity.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "../note/bookkeeping.ts";
 import { type FileFacts, isSameFile, sizeAndDate, type SyncedFile } from "../note/state.ts";
-import { findChmod, type FoundFile, type Obstacle, obstacles } from "../notice/local_tree.ts";
+import { findChmod, type FoundFile, nextClosedInode, type Obstacle, obstacles } from "../notice/local_tree.ts";
 import type { Entry } from "../plan.ts";
 import { choiceFor, type LeftOut } from "../report/notes.ts";
 import { TurnBudget } from "./turn_budget.ts";
@@ -279,7 +279,7 @@ export class DueNames {
     }
     // A file that is renamed during its upload stays private only if the state has its old name.
     if (turn.leaving.has(sha256)) return unsettled(name, untilEvent);
-    turn.contents.set(name, { ...content, closedInode: found.closedInode });
+    turn.contents.set(name, { ...content, closedInode: nextClosedInode(found, synced) });
     const [isClosed, chmod] = [Boolean(found.closedInode), synced && findChmod(found, synced)];
     const local = { sha256, modified: facts.modified, isExecutable, isClosed, chmod };
     return { type: "ready", name, entry: { name, local, remote, synced: entry.synced }, before: synced?.facts };
