@@ -357,7 +357,7 @@ function depthOf({ path }: Rule): number {
 /**
  * The paths at which a file can be read: `/a/index.html.gz` has the content of `/a/index.html`, `/a/index` and `/a/`.
  */
-function addressesOf(path: string): readonly string[] {
+export function addressesOf(path: string): readonly string[] {
   const file = path.replace(/\.(?:br|gz)$/, "");
   const page = file.replace(/\.html$/, "");
   return [...new Set([path, file, page, page.replace(/(?<=\/)index$/, "")])];

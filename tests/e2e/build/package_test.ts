@@ -92,7 +92,7 @@ case "$*" in *--permissions*) echo --allow-net=a.example ;; *) printf '%s\\n' "$
     await Deno.stat(machine.path("npm/share/man/man1/ring.1"));
     const { stdout } = await machine.run(["--licenses"], { program });
     const parts = ["Deno", "@logtape/logtape", "uqr", "@noble/hashes", "@imagemagick/magick-wasm"];
-    parts.push("@exodus/bytes", "hash-wasm", "lru-cache", "negotiator", "p-limit", "p-map");
+    parts.push("@exodus/bytes", "hash-wasm", "lru-cache", "negotiator", "p-limit", "p-map", "smol-toml");
     for (const part of parts) assertMatch(stdout, new RegExp(`^${part} \\d`, "m"));
   });
 

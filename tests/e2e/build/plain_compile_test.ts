@@ -20,7 +20,7 @@ const fullBuild = "build it with `deno task compile`";
 /** The packages that the program imports, and `@noble/hashes`, which `@exodus/bytes` names. */
 const packages = [
   ...["@exodus/bytes", "@logtape/logtape", "@noble/hashes", "deno-std", "hash-wasm", "ignore"],
-  ...["lru-cache", "negotiator", "p-limit", "p-map", "uqr"],
+  ...["lru-cache", "negotiator", "p-limit", "p-map", "smol-toml", "uqr"],
 ];
 
 testOnMachine("a plain deno compile stores its permissions, and no package of the tests", async (machine) => {

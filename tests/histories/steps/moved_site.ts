@@ -4,9 +4,11 @@ import { Ring } from "../servers.ts";
 import type { StepKind } from "./step.ts";
 import { findFaults } from "./visits.ts";
 
+const settings = `[build]\npublish = "dist"\n[[headers]]\nfor = "/staff/*"\nvalues.Basic-Auth = "ada:password"\n`;
+
 /**
- * The deploy names the rule and the file. Both servers follow the other rules, and no visitor gets that file. The ring
- * of the history stays as it is.
+ * The deploy names the rule and the file. Both servers follow the other rules, and no visitor gets that file, nor a
+ * page whose password is only in the project's `netlify.toml`. The ring of the history stays as it is.
  */
 export const movedSite: StepKind<{ readonly rule: string; readonly file: string }> = {
   weight: 1,
@@ -26,14 +28,30 @@ export const movedSite: StepKind<{ readonly rule: string; readonly file: string 
           "_redirects": `${rule} /\n/old / 301\n`,
           [file]: "keys",
         };
-        for (const [name, text] of Object.entries(texts)) {
-          Deno.mkdirSync(dirname(`moved${id}/${name}`), { recursive: true });
-          Deno.writeTextFileSync(`moved${id}/${name}`, text);
-        }
-        const { text } = await actor.with({ server: ring.at(0), person: ring.at(0).owner }).ring("sync", `moved${id}/`);
-        const named = [/line 1 of \S+_headers/, /line 1 of \S+_redirects/, /Left out .*(_worker|toml)/];
+        const deploy = (files: Readonly<Record<string, string>>) => {
+          for (const [name, text] of Object.entries(files)) {
+            Deno.mkdirSync(dirname(`moved${id}/dist/${name}`), { recursive: true });
+            Deno.writeTextFileSync(`moved${id}/dist/${name}`, text);
+          }
+          return actor.with({ server: ring.at(0), person: ring.at(0).owner }).ring("sync", `moved${id}/dist/`);
+        };
+        const { text } = await deploy({ ...texts, "../netlify.toml": settings });
+        await deploy({ "staff/a.html": "staff" });
+        const named = [
+          /line 1 of \S+_headers/,
+          /line 1 of \S+_redirects/,
+          /Left out .*(_worker|toml)/,
+          /1 rule in \S+toml/,
+        ];
         const unserved = named.filter((one) => !one.test(text)).map((one) => `the deploy does not say ${one}`);
-        const statuses = { "": 200, "old": 301, "members/a.html": 401, "blog/a:": 404, [file]: 404 };
+        const statuses = {
+          "": 200,
+          "old": 301,
+          "members/a.html": 401,
+          "staff/a.html": 404,
+          "blog/a:": 404,
+          [file]: 404,
+        };
         for (const server of ring.servers) {
           for (const [path, status] of Object.entries(statuses)) {
             unserved.push(...await findFaults(server, { path, statuses: [status] }));

@@ -1,0 +1,212 @@
+/**
+ * Finds the redirects, header fields and passwords in a site's `netlify.toml`. The servers apply none of them, so the
+ * pages under its passwords would be public.
+ *
+ * The file lies in the deployed folder, or in the project's folder above it, where `publish` names the site's folder.
+ */
+import { dirname, join, relative, resolve, sep } from "node:path";
+import type { Remote } from "../../client/remote.ts";
+import { isContent } from "../../files/site/documents.ts";
+import { readLines, withoutSlash } from "../../files/site/path_table.ts";
+import { redirectsName } from "../../files/site/redirects.ts";
+import { addressesOf, SiteHeaders } from "../../files/site/site_headers.ts";
+import { headersName, isWithin, namesText, quotePath } from "../../protocol/records/name.ts";
+import { isJsonObject } from "../../protocol/wire/frame.ts";
+import { countText } from "../../runtime/counts.ts";
+import { ignoring } from "../../runtime/errors.ts";
+import { decodeText } from "../../runtime/text.ts";
+import { PasswordRules } from "../access/password_rules.ts";
+import { readFile, readPasswords } from "../folder/site_rule_files.ts";
+import { LocalError } from "../local_error.ts";
+import { findPublic } from "../public_places.ts";
+import type { DeployPlan } from "./deploy_plan.ts";
+import type { Observed, WantedDeploy } from "./observe.ts";
+import { isDeclaredOpen } from "./password_gaps.ts";
+
+const settingsName = "netlify.toml";
+
+/** A deploy that is planned. */
+interface Deploy {
+  readonly wanted: Pick<WantedDeploy, "folder" | "prefix">;
+  readonly seen: Pick<Observed, "files" | "found" | "before" | "isSite">;
+  readonly plan: Pick<DeployPlan, "deleted">;
+}
+
+/** What a `netlify.toml` says about the live site. */
+interface Settings {
+  /** The site's folder, relative to the file. Absent if Netlify's dashboard has it. */
+  readonly publish: string | undefined;
+  readonly redirects: readonly { readonly from: string; readonly to: string }[];
+  /** The names of the `fields` are in lower case. */
+  readonly headers: readonly { readonly path: string; readonly fields: readonly string[] }[];
+}
+
+/**
+ * A warning for each `netlify.toml` of a deploy with rules that its `_redirects` and `_headers` lack.
+ *
+ * @throws {LocalError} If everybody could read a file under one of its passwords.
+ */
+export async function checkNetlifyRules(remote: Remote, deploy: Deploy): Promise<readonly string[]> {
+  if (!deploy.seen.isSite) return [];
+  const folder = realPathOf(deploy.wanted.folder);
+  const sentences: string[] = [];
+  for (const project of foldersUpFrom(folder, deploy.wanted.folder)) {
+    const path = join(project, settingsName);
+    const text = readText(path);
+    if (text === undefined) continue;
+    const settings = await decodeSettings(text);
+    const root = siteRootOf(folder, { project, publish: settings?.publish });
+    if (root === undefined) continue;
+    if (settings === undefined) {
+      sentences.push(`${quotePath(path)} is not valid TOML. The servers will ignore any rules and passwords in it`);
+      continue;
+    }
+    await assertProtected(remote, { ...deploy, path, names: namesUnderPasswords(settings, { deploy, folder, root }) });
+    const count = countLacking(settings, root);
+    if (count === 0) continue;
+    sentences.push(
+      `The servers will ignore ${countText(count, "rule")} in ${quotePath(path)}: ` +
+        `write its redirects into ${redirectsName}, and its header fields into ${headersName}`,
+    );
+  }
+  return sentences;
+}
+
+/** The real paths of a folder and of those above it. If the folder is a link, those above the link count, too. */
+function foldersUpFrom(...paths: readonly string[]): ReadonlySet<string> {
+  const folders = new Set<string>();
+  for (const path of paths) {
+    for (let at = resolve(path), below = ""; at !== below; [at, below] = [dirname(at), at]) folders.add(realPathOf(at));
+  }
+  return folders;
+}
+
+/** The folder at which the paths of a project's rules begin; `undefined` if the deployed `folder` is another site. */
+function siteRootOf(
+  folder: string,
+  { project, publish }: { readonly project: string; readonly publish: string | undefined },
+): string | undefined {
+  if (publish === undefined) {
+    return [folder, dirname(folder), realPathOf(".")].includes(project) ? folder : undefined;
+  }
+  // Netlify also reads `/dist` as a folder in the project.
+  const root = realPathOf(join(project, publish));
+  const isThere = ignoring([Error], () => Deno.statSync(root).isDirectory);
+  if (isThere && (isInside(root, folder) || isInside(folder, root))) return root;
+  // A build may have copied the file into its output.
+  return project === folder ? folder : undefined;
+}
+
+/** The names in the ring of the deployed files that Netlify would ask a password for. */
+function namesUnderPasswords(
+  { headers }: Settings,
+  { deploy: { seen, wanted }, folder, root }: { deploy: Deploy; folder: string; root: string },
+): readonly string[] {
+  const patterns = headers.filter(({ fields }) => fields.includes("basic-auth")).map(({ path }) => patternOf(path));
+  if (patterns.length === 0) return [];
+  return seen.files.filter(({ name }) => {
+    const local = join(folder, name.slice(wanted.prefix.length));
+    const addresses = addressesOf(`/${relative(root, local).replaceAll(sep, "/").normalize()}`);
+    return isContent(name) && isInside(local, root) &&
+      patterns.some((pattern) => addresses.some((address) => pattern.test(address)));
+  }).map(({ name }) => name.normalize());
+}
+
+/** The addresses that a rule matches. Netlify allows more than `PathTable`: a host, several `*`, and any case. */
+function patternOf(rule: string): RegExp {
+  const encoded = rule.trim().replace(/^(?:https?:\/\/[^/]*)?\/?/i, "/");
+  const path = ignoring([URIError], () => decodeURI(encoded)) ?? encoded;
+  const parts = withoutSlash(path.normalize()).split(/(\/\*$|\*|(?<=\/):\w+)/).map((part, index) =>
+    index % 2 === 0 ? RegExp.escape(part) : part === "/*" ? "(?:/.*)?" : part === "*" ? ".*" : "[^/]+"
+  );
+  return new RegExp(`^${parts.join("")}/?$`, "isu");
+}
+
+/** Throws unless each of these files is private, has a password in the ring, or has `! Basic-Auth`. */
+async function assertProtected(
+  remote: Remote,
+  { seen: { files, found, before }, plan, wanted, path, names }: Deploy & { path: string; names: readonly string[] },
+): Promise<void> {
+  if (names.length === 0) return;
+  const passwordOf = readPasswords(files);
+  const lacking = names.filter((name) =>
+    passwordOf(name) === undefined && before.files.get(name) !== "nobody" &&
+    !found.places.some((place) => isWithin(name, place))
+  );
+  if (lacking.length === 0) return;
+  const shown = await remote.ask((client) => findPublic(client, lacking));
+  const pending = [...plan.deleted.map(({ name }) => ({ name })), ...files];
+  const stored = await PasswordRules.download(remote, shown);
+  const prefix = wanted.prefix.normalize();
+  // A key cannot download the `_headers` above its folder, but the server has told it who reads there.
+  if (before.places.get(prefix) === "password" && stored.passwordOf(prefix) === undefined) return;
+  const rules = stored.after(pending);
+  const open = shown.filter((name) => !rules.passwordOf(name) && !isDeclaredOpen(name, { rules, within: "" }));
+  if (open.length === 0) return;
+  throw new LocalError(
+    `Nothing was changed, as the servers ignore the passwords in ${quotePath(path)}, and everybody could read these ` +
+      `files${namesText(open)}. Write each path with its Basic-Auth into ${
+        quotePath(join(wanted.folder, headersName))
+      }. To make the files public, take the passwords out of ${settingsName}`,
+  );
+}
+
+/** How many rules are not repeated in the `_redirects` and `_headers` of the folder `root`. */
+function countLacking({ redirects, headers }: Settings, root: string): number {
+  const lines = readLines(readText(join(root, redirectsName)) ?? "");
+  const pairs = new Set(lines.map(({ text }) => text.split(/\s+/, 2).join(" ")));
+  const own = new SiteHeaders(readText(join(root, headersName)) ?? "");
+  const isRepeated = ({ path, fields }: Settings["headers"][number]) => {
+    const names = Object.keys(own.find(path)).map((name) => name.toLowerCase());
+    return fields.every((name) => name === "basic-auth" ? own.protectionOf(path) : names.includes(name));
+  };
+  return redirects.filter(({ from, to }) => !pairs.has(`${from} ${to}`)).length +
+    headers.filter((rule) => !isRepeated(rule)).length;
+}
+
+/** Parses a `netlify.toml`; `undefined` if it is not TOML. Ignores the settings for Netlify's previews and branches. */
+async function decodeSettings(text: string): Promise<Settings | undefined> {
+  const { parse, TomlError } = await import("smol-toml");
+  const all = ignoring([TomlError], () => parse(text, { integersAsBigInt: "asNeeded" }));
+  if (all === undefined) return undefined;
+  const [build, live] = [tableOf(all.build), tableOf(tableOf(all.context).production)];
+  const [base, publish] = ["base", "publish"].map((key) => textOf(live[key] ?? build[key]));
+  const rulesOf = (key: string) => [all[key] ?? [], live[key] ?? []].flat().map(tableOf);
+  return {
+    publish: publish === undefined ? undefined : withBase(publish, base),
+    redirects: rulesOf("redirects").map(({ from, to }) => ({ from: textOf(from) ?? "", to: textOf(to) ?? "" })),
+    headers: rulesOf("headers").flatMap((rule) => {
+      const path = textOf(rule.for);
+      const fields = Object.keys(tableOf(rule.values)).map((name) => name.toLowerCase());
+      return path === undefined ? [] : { path, fields };
+    }),
+  };
+}
+
+/** `publish` begins at the folder `base`. In older projects, it repeats that folder. */
+function withBase(publish: string, base = ""): string {
+  return isInside(join(sep, publish), join(sep, base)) ? publish : join(base, publish);
+}
+
+function tableOf(value: unknown): Readonly<Record<string, unknown>> {
+  return isJsonObject(value) ? value : {};
+}
+
+function textOf(value: unknown): string | undefined {
+  return typeof value === "string" ? value : undefined;
+}
+
+/** The text of a regular file; `undefined` if there is none that can be read. */
+function readText(path: string): string | undefined {
+  const bytes = ignoring([Error], () => Deno.statSync(path).isFile) ? readFile(path) : undefined;
+  return bytes && decodeText(bytes);
+}
+
+function realPathOf(path: string): string {
+  return ignoring([Error], () => Deno.realPathSync(path)) ?? resolve(path);
+}
+
+/** Whether an absolute path is a folder, or lies in it. */
+function isInside(path: string, folder: string): boolean {
+  return join(path, sep).startsWith(join(folder, sep));
+}
