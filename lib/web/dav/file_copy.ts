@@ -9,6 +9,7 @@ import type { FileChange } from "../../files/backend.ts";
 import type { ClientFile } from "../../files/client_file.ts";
 import { triesMax } from "../../files/conditional_write.ts";
 import { ResourceError } from "../../files/problem.ts";
+import { spelledAs } from "../../files/spellings.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { Stamp } from "../../ring/stamp.ts";
@@ -55,7 +56,7 @@ export async function copyFile(
 /** The files to change in one try. */
 export async function listChanges(
   resources: Resources,
-  { from, to, isMove, replaces, source, copy }: Copying & {
+  { from, to, spelled, isMove, replaces, source, copy }: Copying & {
     readonly source: ClientFile;
     readonly copy: Stamp | undefined;
   },
@@ -67,9 +68,10 @@ export async function listChanges(
     isMove ? resources.internal.find(internalNames.locks + from) : undefined,
   ]);
   const condition = copy ?? replaces;
+  const content = contentOf(source, to);
   const files: FileChange[] = [{
     name: to,
-    ...contentOf(source, to),
+    ...(spelled === undefined ? content : spelledAs(content, spelled)),
     ...(condition !== undefined && { replaces: condition }),
   }];
   if (properties !== undefined) {

@@ -12,6 +12,7 @@ import type { ChangeResult, FileChange } from "../../files/backend.ts";
 import { type ClientFile, isInRing, tagOf } from "../../files/client_file.ts";
 import { searchedForms } from "../../files/file_request.ts";
 import { ResourceError } from "../../files/problem.ts";
+import { spelledAs } from "../../files/spellings.ts";
 import { internalNames, kindOf } from "../../protocol/internal_files/names.ts";
 import { commandId } from "../../protocol/records/command_id.ts";
 import { isHeadersFile, isInternalFile, quoteText } from "../../protocol/records/name.ts";
@@ -36,6 +37,8 @@ const namedMax = 20;
 export interface Copying {
   readonly from: string;
   readonly to: string;
+  /** `to` in the client's form of Unicode. Without it, a copy of the same name keeps the spelling of its source. */
+  readonly spelled?: string;
   /** Whether the source is deleted. */
   readonly isMove: boolean;
   /** Empty if no file may be replaced. */
@@ -170,7 +173,7 @@ export class FolderCopy {
     const marker = await this.#resources.internal.find(internalNames.markers + from);
     const replacesFolder = !isRepeated && there.values().some((file) => this.#mayReplace(file));
     const content = { ...marker && contentOf(marker, marker.name), sha256: emptySha256, size: 0 };
-    add(internalNames.markers + to, { ...content, replacesFolder });
+    add(internalNames.markers + to, { ...spelledAs(content, copying.spelled ?? to), replacesFolder });
     const parts = isDeep ? this.#resources.partsOf(from) : await this.#resources.internalFiles(from);
     const moved: FileChange[] = [];
     for await (const record of parts) {

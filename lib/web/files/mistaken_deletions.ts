@@ -4,11 +4,12 @@
  *
  * 1. rclone deletes a name after its upload has failed, to remove a partial file. A ring stores no partial files, so
  *    that would delete the old one. This deletion is refused.
- * 2. Lists show names with composed accents. lftp misses its decomposed name there, writes it, and then deletes the
- *    listed one, which is the same file or folder. This deletion succeeds and does nothing. Finder deletes by the
- *    decomposed name.
+ * 2. A list can spell an accent in another form of Unicode than the client (`lib/files/spellings.ts`). lftp misses its
+ *    name there, writes it, and then deletes the listed one, which is the same file or folder. This deletion succeeds
+ *    and does nothing. Finder deletes by the name that it has written.
  */
-import { foldersAbove } from "../../protocol/records/name.ts";
+import { isAscii } from "../../files/file_request.ts";
+import { folderAbove, foldersAbove } from "../../protocol/records/name.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import type { Authorization } from "../auth/authorization.ts";
 import type { Reply } from "../http/reply.ts";
@@ -27,44 +28,49 @@ export class MistakenDeletions {
   readonly #authorization: Pick<Authorization, "requesterOf">;
   /** The time until which a deletion is mistaken, by client and composed name. */
   readonly #failed = new BoundedMap<string, number>(writesMax);
-  readonly #respelled = new BoundedMap<string, number>(writesMax);
+  readonly #respelled = new BoundedMap<string, Respelled>(writesMax);
 
   constructor(authorization: Pick<Authorization, "requesterOf">) {
     this.#authorization = authorization;
   }
 
   /** Notes the answer to a PUT. After a conflict, other clients than rclone know that the old file is still there. */
-  notePut(request: WebRequest, { name, status }: Written): void {
+  notePut(request: WebRequest, { name, status, listed }: Written): void {
     const isRclone = status >= 400 && programOf(request) === "rclone";
     if (isRclone || (status >= 400 && ![409, 412, 423].includes(status))) {
       this.#failed.set(this.#keyOf(request, name), Date.now() + (isRclone ? failedMs.rclone : failedMs.others));
     } else if (this.#failed.size > 0) this.#failed.delete(this.#keyOf(request, name));
-    if (status !== 201) this.#noteExisting(request, name);
+    if (status !== 201) this.#noteExisting(request, { name, listed });
   }
 
-  /** Notes the answer to a MKCOL. */
-  noteFolder(request: WebRequest, { name, status }: Written): void {
-    if (status === 405) this.#noteExisting(request, withoutSlash(name));
+  /** Notes the answer to a MKCOL. rclone sends one before each upload, and deletes files one by one. */
+  noteFolder(request: WebRequest, { name, status, listed }: Written): void {
+    if (status === 405 && programOf(request) !== "rclone") {
+      this.#noteExisting(request, { name: withoutSlash(name), listed });
+    }
   }
 
   /** The reply to a DELETE that must not be carried out. `hasContent` is false for an empty file. */
   replyTo(request: WebRequest, { name, hasContent }: { name: string; hasContent: boolean }): Reply | undefined {
     const path = withoutSlash(name);
-    const isNoted = (writes: BoundedMap<string, number>, path: string) =>
-      Date.now() < (writes.get(this.#keyOf(request, path)) ?? 0);
-    const isCleanup = isNoted(this.#failed, path) && hasContent;
-    const isRespelled = [...foldersAbove(path).map(withoutSlash), path].some((path) =>
-      !endsDecomposed(path) && isNoted(this.#respelled, path)
-    );
+    const isCleanup = Date.now() < (this.#failed.get(this.#keyOf(request, path)) ?? 0) && hasContent;
+    const isRespelled = [...foldersAbove(path).map(withoutSlash), path].some((path) => {
+      const written = this.#respelled.get(this.#keyOf(request, path));
+      return written !== undefined && Date.now() < written.until && !path.endsWith(written.end);
+    });
     for (const writes of [this.#failed, this.#respelled]) writes.delete(this.#keyOf(request, path));
     return isRespelled ? { status: 204 } : isCleanup ? keptOldFile : undefined;
   }
 
   /** Notes the write of a name that was there already. The web UI knows that both spellings are one file. */
-  #noteExisting(request: WebRequest, path: string): void {
-    if (!endsDecomposed(path) || programOf(request) === "browser") return;
-    const ms = programOf(request) === "lftp" ? respelledMs.lftp : respelledMs.others;
-    this.#respelled.set(this.#keyOf(request, path), Date.now() + ms);
+  #noteExisting(request: WebRequest, { name, listed }: Omit<Written, "status">): void {
+    const [program, last] = [programOf(request), name.slice(folderAbove(name).length)];
+    if (isAscii(name) || program === "browser") return;
+    // The page of a folder has composed names.
+    const isListed = last === last.normalize() && last === (listed ?? last);
+    if (isListed && program !== "rclone") return;
+    const until = Date.now() + (program === "lftp" ? respelledMs.lftp : respelledMs.others);
+    this.#respelled.set(this.#keyOf(request, name), { until, end: program === "rclone" ? name : last });
   }
 
   #keyOf(request: WebRequest, path: string): string {
@@ -76,6 +82,16 @@ export class MistakenDeletions {
 interface Written {
   readonly name: string;
   readonly status: number;
+  /** The last part of the name in the lists of WebDAV, if this server knows it. */
+  readonly listed: string | undefined;
+}
+
+/** The write of a name that was there already. */
+interface Respelled {
+  /** In milliseconds since 1970. */
+  readonly until: number;
+  /** The end of the name as the client has spelled it. A deletion with the same end is meant. */
+  readonly end: string;
 }
 
 const keptOldFile: Reply = {
@@ -83,11 +99,6 @@ const keptOldFile: Reply = {
   detail:
     "Your upload to this name has just failed, and has changed nothing. To delete the old file, repeat this request",
 };
-
-function endsDecomposed(path: string): boolean {
-  const last = path.slice(path.lastIndexOf("/") + 1);
-  return last !== last.normalize();
-}
 
 function withoutSlash(name: string): string {
   return name.replace(/\/$/, "");

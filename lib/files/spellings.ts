@@ -1,0 +1,73 @@
+/**
+ * Spellings: the form of Unicode in which a client has named a new file or folder. The ring stores the composed form
+ * (`file_request.ts`), but WebDAV lists the spelling: a program that syncs has to find the name that it has uploaded.
+ *
+ * A name keeps its spelling while it has a file, as on a Mac's disk. If an edit changed it, `rclone bisync` would see
+ * a new file and a deleted one, and apply that deletion to its only copy.
+ */
+import { isMarker } from "../protocol/internal_files/marker.ts";
+import { factOf, withFacts } from "../protocol/records/facts.ts";
+import { movedTo } from "../protocol/records/move.ts";
+import { folderAbove, isInternalFile } from "../protocol/records/name.ts";
+import { exists } from "../ring/file_record.ts";
+import { forEachInTurns } from "../runtime/turn.ts";
+import { isTooLong } from "./access/permission.ts";
+import { recordOfName } from "./access/put_by.ts";
+import type { FileChange, Files, WriteRequest } from "./backend.ts";
+import { isAscii } from "./file_request.ts";
+
+type Records = Pick<Files, "look" | "past" | "folderOf">;
+
+/** The last part of the name of a file or a marker, as it was uploaded. */
+export function spellingOf(record: { readonly name: string; readonly more?: string | undefined }): string {
+  const [last, spelling] = [lastPartOf(record.name), factOf(record, "spelling")];
+  // A server of an older release copies the fact to other names.
+  return spelling?.normalize() === last ? spelling : last;
+}
+
+/** The line of a change, with the spelling that the last part of `name` has. */
+export function spelledAs<Line extends { readonly more?: string }>(line: Line, name: string): Line {
+  const last = lastPartOf(name);
+  const spelling = last === last.normalize() ? undefined : last;
+  if (spelling === factOf(line, "spelling")) return line;
+  const more = withFacts(line.more, { spelling });
+  return isTooLong({ more }) ? line : { ...line, more };
+}
+
+/** A single write, with the spelling that its record gets. */
+export function requestWithSpelling(backend: Records, ask: WriteRequest): WriteRequest {
+  if (ask.type !== "PUT") return ask;
+  const { more } = withSpelling(backend, { ...ask, name: ask.item });
+  return more === undefined || more === ask.more ? ask : { ...ask, more };
+}
+
+/** The lines of a change, with the spellings that their records get. */
+export async function withSpellings(backend: Records, lines: readonly FileChange[]): Promise<readonly FileChange[]> {
+  const spelled: FileChange[] = [];
+  await forEachInTurns(lines, (line) => {
+    spelled.push(withSpelling(backend, line));
+  });
+  return spelled;
+}
+
+function withSpelling(backend: Records, line: FileChange): FileChange {
+  const { name } = line;
+  if (line.sha256 === undefined || (isInternalFile(name) && !isMarker(name))) return line;
+  if (isAscii(lastPartOf(name))) return spelledAs(line, name);
+  if (!backend.folderOf(name).hasRecords) return line;
+  const here = backend.look(name);
+  // An editor saves by moving the old file away, or by moving a new one to its name.
+  const isSave = movedTo(here) !== undefined || line.source !== undefined;
+  const before = exists(here) || isSave ? recordOfName(backend, here) : undefined;
+  if (before !== undefined) return spelledAs(line, spellingOf(before));
+  // A folder exists without a marker, too. One that only gets a permission is not new.
+  const isNew = !isMarker(name) || (line.replaces === "" && factOf(line, "acl") === undefined);
+  if (!isNew) return spelledAs(line, spellingOf({ ...line, name: name.normalize() }));
+  // S3 has composed the name already.
+  const key = lastPartOf(factOf(line, "key") ?? "");
+  return spelledAs(line, key.normalize() === lastPartOf(name) ? key : spellingOf(line));
+}
+
+function lastPartOf(name: string): string {
+  return name.slice(folderAbove(name).length);
+}
