@@ -51,6 +51,8 @@ export interface Result {
   readonly silentLosses?: readonly string[];
   /** The listed versions that do not come back, and the gaps that another version fills. */
   readonly wrongVersions?: readonly string[];
+  /** The names that a list has in the wrong form of Unicode. */
+  readonly wrongSpellings?: readonly string[];
   readonly wrongRotation?: readonly string[];
   /** The servers that a full disk has stopped, that served another deploy meanwhile, or that did not recover. */
   readonly fullDiskFaults?: readonly string[];

@@ -98,6 +98,9 @@ export const rules = {
   /** A backup deletes only the backups that the owner has chosen, and not the last one before a cleanup. */
   rotation: ({ result }: Evidence) => result.wrongRotation ?? [],
 
+  /** WebDAV and S3 list a name with accents as it was uploaded. */
+  spellings: ({ result }: Evidence) => result.wrongSpellings ?? [],
+
   /** A server that has the site answers visitors without a message to another one, whatever else it lacks. */
   visitors: ({ result }: Evidence) => result.unserved ?? [],
 

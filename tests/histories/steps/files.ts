@@ -21,6 +21,7 @@ import {
 } from "../names.ts";
 import { isWriterOf } from "../people.ts";
 import { exists, findObstacle } from "../obstacles.ts";
+import { checkSpellings, keyListed } from "../spellings.ts";
 import type { ByGuest, Dice, Scene, StepKind } from "./step.ts";
 
 /** The file of an upload. */
@@ -110,6 +111,7 @@ export const put: StepKind<Put> = {
     if (via === "page" && content.startsWith("large")) return undefined;
     const isInTheWay = name.endsWith("sub") || foldersOf(files.keys()).includes(`${name}/`) ||
       foldersOf([name]).some((folder) => files.has(folder.slice(0, -1)));
+    const isFirst = scene.model.versionsOf(name).length === 0;
     return {
       writes: [{ name, content, isOverS3: isS3 }],
       // An object in a mounted bucket has no ACL of its own.
@@ -117,7 +119,7 @@ export const put: StepKind<Put> = {
       mustSucceed: isWriterOf(actor.person, name) && actor.person.grant?.bytes === undefined &&
         !isInTheWay && !setup.hasLittleRoom && (via !== "site" || scene.model.privacy.site === undefined) &&
         acl === undefined && !name.startsWith(mountedFolder),
-      run: () => uploads[via](actor, step),
+      run: () => checkSpellings(actor, { name: step.name, isS3, isFirst, upload: () => uploads[via](actor, step) }),
     };
   },
 };
@@ -150,14 +152,16 @@ export const remove: StepKind<Delete> = {
     const writes = deletionsAt(files, isOwnFolder ? `${place}/` : place);
     if (writes.length === 0 || (via !== "dav" && !actor.person.login)) return undefined;
     if (via === "s3" && !canUseS3(scene, place)) return undefined;
-    const run = () => {
+    const run = async () => {
       if (via === "cli") return actor.ring("delete", place, "--yes");
       if (via === "dav") {
         const fields = what === undefined ? {} : commandNamed(what);
         return actor.http({ method: "DELETE", path: encodePath(place), fields });
       }
-      if (!isFolder(place)) return actor.s3("delete-object", { method: "DELETE", name: place });
-      return deleteObjects(actor, writes.map(({ name }) => name));
+      if (!isFolder(place)) return actor.s3("delete-object", { method: "DELETE", name: await keyListed(actor, place) });
+      const keys: string[] = [];
+      for (const { name } of writes) keys.push(await keyListed(actor, name));
+      return deleteObjects(actor, keys);
     };
     // S3 knows no folders.
     const removes = via === "s3" ? undefined : isOwnFolder ? `${place}/` : place;
