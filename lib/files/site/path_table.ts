@@ -5,14 +5,21 @@
  * - `:name` stands for one segment: `/blog/:year`.
  * - `*` stands for any text: `/blog/*`, `/*.html`. It is called `:splat`.
  *
- * Rules for one path are found in a map, so their number does not matter. The others are tried one after the other.
+ * Rules for one path are found in a map. The others are in a tree of their first segments, so a request tries only the
+ * patterns that begin like its path.
  */
 
 import { encodeReference, quotePath } from "../../protocol/records/name.ts";
+import { numberText } from "../../runtime/counts.ts";
 
 /** How many rules a table has at most: those for one path, and those with `:name` or `*`. */
-const plainMax = 2000;
-const patternsMax = 100;
+export interface RuleLimits {
+  readonly plainMax: number;
+  readonly patternsMax: number;
+}
+
+/** How many segments of a pattern decide its place in the tree. */
+const branchDepthMax = 8;
 
 /** The longest path of a rule, in characters: more than the longest name has when it is percent-encoded. */
 const pathLengthMax = 4096;
@@ -39,6 +46,22 @@ interface Entry<Rule> {
   readonly pattern?: RegExp;
 }
 
+/** The patterns whose whole segments before `*` are the same, and those that have more. */
+interface Branch<Rule> {
+  readonly entries: Entry<Rule>[];
+  /** By the next segment; {@linkcode anySegment} for `:name`. */
+  next?: Map<string, Branch<Rule>>;
+}
+
+/** No segment has a slash. */
+const anySegment = "/";
+
+/** A path with `:name` or `*`, and the keys of its branch. */
+interface Pattern {
+  readonly pattern: RegExp;
+  readonly keys: readonly string[];
+}
+
 /** A rule, and what it has matched. */
 export interface Match<Rule> {
   readonly rule: Rule;
@@ -50,8 +73,16 @@ export interface Match<Rule> {
 /** The rules of one file, in their order. */
 export class PathTable<Rule> {
   readonly #plain = new Map<string, Entry<Rule>[]>();
-  readonly #patterns: Entry<Rule>[] = [];
+  readonly #patterns: Branch<Rule> = { entries: [] };
+  readonly #limits: RuleLimits;
   #plainCount = 0;
+  #patternCount = 0;
+  /** Why it has left out a rule because of its limits; `undefined` if it has not. */
+  overflow: string | undefined;
+
+  constructor(limits: RuleLimits) {
+    this.#limits = limits;
+  }
 
   /**
    * Adds a rule. Returns a sentence that says why it cannot be used, or `undefined`.
@@ -60,19 +91,22 @@ export class PathTable<Rule> {
    */
   add(path: string, rule: Rule, { withBelow = false } = {}): string | undefined {
     const parsed = parsePath(path, withBelow);
-    const order = this.#plainCount + this.#patterns.length;
-    if (parsed instanceof RegExp) {
-      if (this.#patterns.length === patternsMax) {
-        return `there are more than ${patternsMax} rules with * or :name`;
-      }
-      this.#patterns.push({ rule, order, pattern: parsed });
+    const order = this.#plainCount + this.#patternCount;
+    const { plainMax, patternsMax } = this.#limits;
+    if (typeof parsed === "string") {
+      if (this.#plainCount === plainMax) return this.overflow = `there are more than ${numberText(plainMax)} rules`;
+      this.#plainCount++;
+      this.#plain.getOrInsert(parsed, []).push({ rule, order });
       return undefined;
     }
-    if (typeof parsed === "object") return parsed.problem;
-    if (this.#plainCount === plainMax) return `there are more than ${plainMax} rules`;
-    this.#plainCount++;
-    const entries = this.#plain.get(parsed) ?? [];
-    this.#plain.set(parsed, [...entries, { rule, order }]);
+    if ("problem" in parsed) return parsed.problem;
+    if (this.#patternCount === patternsMax) {
+      return this.overflow = `there are more than ${numberText(patternsMax)} rules with * or :name`;
+    }
+    this.#patternCount++;
+    let branch = this.#patterns;
+    for (const key of parsed.keys) branch = (branch.next ??= new Map()).getOrInsert(key, { entries: [] });
+    branch.entries.push({ rule, order, pattern: parsed.pattern });
     return undefined;
   }
 
@@ -84,10 +118,19 @@ export class PathTable<Rule> {
     for (const { rule, order } of this.#plain.get(withoutSlash(path)) ?? []) {
       found.push({ rule, order, captures: {} });
     }
-    for (const { rule, order, pattern } of this.#patterns) {
-      const { groups, indices } = pattern?.exec(path) ?? {};
-      if (groups !== undefined) found.push({ rule, order, captures: groups, spans: indices?.groups });
-    }
+    const search = ({ entries, next }: Branch<Rule>, start: number) => {
+      for (const { rule, order, pattern } of entries) {
+        const { groups, indices } = pattern?.exec(path) ?? {};
+        if (groups !== undefined) found.push({ rule, order, captures: groups, spans: indices?.groups });
+      }
+      if (next === undefined || start > path.length) return;
+      const slash = path.indexOf("/", start);
+      const end = slash === -1 ? path.length : slash;
+      for (const branch of [next.get(path.slice(start, end)), next.get(anySegment)]) {
+        if (branch) search(branch, end + 1);
+      }
+    };
+    search(this.#patterns, 1);
     return found.sort((one, other) => one.order - other.order);
   }
 }
@@ -96,7 +139,7 @@ export class PathTable<Rule> {
  * Returns a pattern for a path with `:name` or `*`, and the decoded text of any other path. Returns a problem if the
  * path cannot be used.
  */
-function parsePath(path: string, withBelow: boolean): RegExp | string | { readonly problem: string } {
+function parsePath(path: string, withBelow: boolean): Pattern | string | { readonly problem: string } {
   const problem = problemOf(path);
   if (problem !== undefined) return { problem };
   let decoded: string;
@@ -123,9 +166,12 @@ function parsePath(path: string, withBelow: boolean): RegExp | string | { readon
     names.add(name);
     source += part === "/*" ? "(?:/(?<splat>.*))?" : part === "*" ? "(?<splat>.*)" : `(?<${name}>[^/]+)`;
   }
-  if (withBelow) return new RegExp(`^${source}(?:/|$)`, "su");
+  const keys = decoded.replace(/\/[^/]*\*.*/s, "").split("/").slice(1, branchDepthMax + 1).map((segment) =>
+    segment.startsWith(":") ? anySegment : unescapeMarks(segment)
+  );
+  if (withBelow) return { keys, pattern: new RegExp(`^${source}(?:/|$)`, "su") };
   // `/*.js` is meant for files, not for a folder such as `/next.js/`.
-  return new RegExp(`^${source}${/\*[^/]*$/.test(decoded) ? "" : "/?"}$`, "dsu");
+  return { keys, pattern: new RegExp(`^${source}${/\*[^/]*$/.test(decoded) ? "" : "/?"}$`, "dsu") };
 }
 
 /** The error for a path such as `/*:`, which people write who know YAML. */
@@ -202,7 +248,7 @@ function linesText(problems: readonly LineProblem[]): string {
   return `${named.length === 1 ? "line" : "lines"} ${named.join(", ")}${more === 0 ? "" : ` and ${more} more`}`;
 }
 
-/** The largest `_headers` or `_redirects`, in bytes: enough for the most rules, with 500 bytes each. */
+/** The largest `_headers` or `_redirects`, in bytes: enough for 10,000 rules of 100 bytes. */
 export const ruleBytesMax = 1024 * 1024;
 
 /** The lines of a file that are neither empty nor comments, with their numbers. */

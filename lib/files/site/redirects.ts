@@ -45,12 +45,16 @@ const statusDefault = 302;
 /** The longest line, in characters. Servers and proxies refuse longer addresses. */
 const lineLengthMax = 16_384;
 
+/** How many rules a file has at most: those for one path, and those with `:name` or `*`. */
+const plainRedirectsMax = 50_000;
+const patternRedirectsMax = 5000;
+
 const redirecting: readonly number[] = [301, 302, 303, 307, 308];
 const rewriting: readonly number[] = [200, 404];
 
 /** The rules of a site. */
 export class Redirects {
-  readonly #table = new PathTable<Redirect>();
+  readonly #table = new PathTable<Redirect>({ plainMax: plainRedirectsMax, patternsMax: patternRedirectsMax });
   /** The lines that cannot be used. */
   readonly problems: readonly LineProblem[];
   /** Whether a rule may replace a file that exists. */
@@ -67,6 +71,11 @@ export class Redirects {
     }
     this.problems = problems;
     this.areForced = areForced;
+  }
+
+  /** Why rules are left out because of their number; `undefined` if none is. */
+  get overflow(): string | undefined {
+    return this.#table.overflow;
   }
 
   /**

@@ -36,6 +36,11 @@ import { fillIn, type LineProblem, notUtf8, PathTable, placeholdersIn, readLines
 const keptMax = 500;
 const keptLengthMax = 4096;
 
+/** How many rules a file has at most, as on Cloudflare Pages. */
+const plainHeadersMax = 2000;
+const patternHeadersMax = 100;
+const limits = { plainMax: plainHeadersMax, patternsMax: patternHeadersMax };
+
 /** The longest line, in characters. */
 const lineLengthMax = 2000;
 
@@ -81,12 +86,12 @@ interface Rule {
 
 /** The rules of a site. */
 export class SiteHeaders {
-  readonly #table = new PathTable<Rule>();
+  readonly #table = new PathTable<Rule>(limits);
   /** The rules with passwords, by `path` and by `written`. A single table would not have space for both. */
-  readonly #protected = new PathTable<Rule>();
-  readonly #protectedAsWritten = new PathTable<Rule>();
+  readonly #protected = new PathTable<Rule>(limits);
+  readonly #protectedAsWritten = new PathTable<Rule>(limits);
   /** The rules with a final colon. They protect, but exempt nothing. */
-  readonly #withColon = new PathTable<Rule>();
+  readonly #withColon = new PathTable<Rule>(limits);
   /** The last results of `find`, by path. */
   readonly #found = new BoundedMap<string, ReplyFields>(keptMax);
   /** Whether a rule sets `Content-Encoding`. */

@@ -30,6 +30,24 @@ export function findIgnoredLines(files: readonly LocalFile[]): readonly string[]
   });
 }
 
+/**
+ * Checks the `_redirects` among the files that are deployed to the folder `prefix`.
+ *
+ * @throws {LocalError} If the servers would drop rules because of a limit. The last rule is often a catch-all.
+ */
+export function assertRedirectsFit(files: readonly LocalFile[], prefix: string): void {
+  const file = files.find(({ name }) => name === prefix + redirectsName);
+  if (file === undefined) return;
+  const reason = file.size > ruleBytesMax
+    ? `it is larger than ${sizeText(ruleBytesMax)}`
+    : new Redirects(decodeText(readFile(file.path) ?? new Uint8Array())).overflow;
+  if (reason === undefined) return;
+  throw new LocalError(
+    `Nothing was changed, as the servers would ignore rules in ${quotePath(file.path)}: ${reason}. ` +
+      "Remove rules, or combine similar ones with * or :name",
+  );
+}
+
 /** Whether a file is a `_headers` or a `_redirects`. */
 export function isRuleFile({ name }: { readonly name: string }): boolean {
   return [headersName, redirectsName].includes(name.slice(name.lastIndexOf("/") + 1));

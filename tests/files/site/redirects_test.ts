@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import fc from "../../support/property.ts";
 import { Redirects } from "../../../lib/files/site/redirects.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { openSite } from "../../web/open_site.ts";
@@ -158,15 +159,38 @@ Deno.test("each line of _redirects that cannot be used is named", () => {
   assertEquals(problems, cases.map(([, reason = ""], index) => ({ line: index + 1, reason })));
 });
 
-Deno.test("_redirects has at most 2,000 rules for one path and 100 others", () => {
-  const plain = Array.from({ length: 2001 }, (_, index) => `/a${index} /b`);
-  const patterns = Array.from({ length: 101 }, (_, index) => `/c${index}/* /b`);
+Deno.test("_redirects has at most 50,000 rules for one path and 5,000 others", () => {
+  const plain = Array.from({ length: 50_001 }, (_, index) => `/a${index} /b`);
+  const patterns = Array.from({ length: 5001 }, (_, index) => `/c${index}/* /b`);
   const redirects = new Redirects([...plain, ...patterns].join("\n"));
   assertEquals(redirects.problems, [
-    { line: 2001, reason: "there are more than 2000 rules" },
-    { line: 2102, reason: "there are more than 100 rules with * or :name" },
+    { line: 50_001, reason: "there are more than 50,000 rules" },
+    { line: 55_002, reason: "there are more than 5,000 rules with * or :name" },
   ]);
-  assertEquals(redirects.find("/a1999")?.location, "/b");
+  for (const path of ["/a49999", "/c4999/d"]) assertEquals(redirects.find(path)?.location, "/b");
+});
+
+Deno.test("the first matching rule wins, wherever its placeholders are", () => {
+  const pathOf = (...parts: string[]) => fc.array(fc.constantFrom(...parts), { maxLength: 10 });
+  const rule = fc.tuple(pathOf("a", "a", "b", "%3A", ":"), fc.constantFrom("", "/", "/*", "*", "/*.js", "/*/b"));
+  const fits = (path: string, [parts, end]: [string[], string]) => {
+    const start = parts.map((part) => part === ":" ? "/[^/]+" : `/${decodeURIComponent(part)}`).join("");
+    const rest = { "/*": "(/.*)?", "*": ".*", "/*.js": "/.*\\.js", "/*/b": "/.*/b/?" }[end] ?? "/?";
+    return new RegExp(`^/x${start}${rest}$`).test(path);
+  };
+  fc.assert(
+    fc.property(fc.array(rule), pathOf("a", "a", "b", ":", "a.js"), (all, asked) => {
+      // `:name` has to be a whole segment.
+      const rules = all.filter(([parts, end]) => end !== "*" || parts.at(-1) !== ":");
+      const lines = rules.map(([parts, end], index) =>
+        `/x${parts.map((part, at) => part === ":" ? `/:p${at}` : `/${part}`).join("")}${end} /${index}`
+      );
+      const path = ["/x", ...asked].join("/");
+      const first = rules.findIndex((rule) => fits(path, rule));
+      assertEquals(new Redirects(lines.join("\n")).find(path)?.location, first === -1 ? undefined : `/${first}`);
+    }),
+    { numRuns: 500 },
+  );
 });
 
 testWithNet("a site redirects as its _redirects says, for GET and HEAD", async () => {

@@ -4,6 +4,9 @@ import { Ring } from "../servers.ts";
 import type { StepKind } from "./step.ts";
 import { findFaults } from "./visits.ts";
 
+/** The redirects of a site with a long past. */
+const oldAddresses = Array.from({ length: 3000 }, (_, index) => `/p${index}${index % 10 ? "" : "/*"} /\n`).join("");
+
 const settings = `[build]\npublish = "dist"\n[[headers]]\nfor = "/staff/*"\nvalues.Basic-Auth = "ada:password"\n`;
 
 /**
@@ -25,7 +28,7 @@ export const movedSite: StepKind<{ readonly rule: string; readonly file: string 
           "index.html": "start",
           "members/a.html": "members",
           "_headers": `${rule}\n  X-A: 1\n/members/*\n  Basic-Auth: ada:password\n`,
-          "_redirects": `${rule} /\n/old / 301\n`,
+          "_redirects": `${rule} /\n${oldAddresses}/old / 301\n/older/* / 301\n`,
           [file]: "keys",
         };
         const deploy = (files: Readonly<Record<string, string>>) => {
@@ -47,6 +50,7 @@ export const movedSite: StepKind<{ readonly rule: string; readonly file: string 
         const statuses = {
           "": 200,
           "old": 301,
+          "older/a": 301,
           "members/a.html": 401,
           "staff/a.html": 404,
           "blog/a:": 404,
