@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
-import { gzipSync } from "node:zlib";
 import { assertEquals, assertStringIncludes } from "@std/assert";
+import { randomBytes } from "node:crypto";
+import { gzipSync } from "node:zlib";
 import { headersProblem, SiteHeaders } from "../../../lib/files/site/site_headers.ts";
 import { decodeText } from "../../../lib/runtime/text.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
@@ -288,6 +289,21 @@ testWithNet("a redirect, a page without its ending and a part of a file have the
   }
   const parts = await site.ask(part("bytes=0-0,2-2"));
   assertStringIncludes(parts.header("content-type") ?? "", "multipart/byteranges");
+});
+
+testWithNet("a rule for gzip labels exactly the binary files in that format, small or large", async () => {
+  await using site = await openSite({}, { "_headers": "/*\n  Content-Encoding: gzip" });
+  for (const size of [2, 300_000]) {
+    const plain = new Uint8Array(randomBytes(size)).fill(0x80, 0, 1);
+    for (const ending of ["bin", "data", "glb", "png"]) {
+      for (const [coding, body] of [[undefined, plain], ["gzip", new Uint8Array(gzipSync(plain))]] as const) {
+        const name = `${coding}-${size}.${ending}`;
+        site.backend.put(name, body);
+        const answer = await site.ask({ target: `/${name}`, headers: { "Accept-Encoding": "gzip" } });
+        assertEquals([answer.status, answer.header("content-encoding")], [200, coding], name);
+      }
+    }
+  }
 });
 
 testWithNet("a rewritten path has its Content-Type, unless it gets an error page", async () => {
