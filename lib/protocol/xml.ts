@@ -5,6 +5,7 @@
  * attributes, comments and processing instructions, and does not resolve entities that a document declares.
  */
 import { numberText } from "../runtime/counts.ts";
+import { ignoring } from "../runtime/errors.ts";
 
 /** How deep elements may nest. */
 const depthMax = 32;
@@ -36,6 +37,23 @@ export class XmlError extends Error {
  */
 export function readXml(text: string, { nodesMax }: { readonly nodesMax: number }): XmlElement {
   return new XmlReader(text, nodesMax).readDocument();
+}
+
+/** The most bytes that are searched for the declaration of an encoding. */
+const declarationBytesMax = 200;
+
+/**
+ * Decodes a document by its first bytes, or else by the encoding that it declares (XML 1.0, appendix F). The default is
+ * UTF-8, also for an unknown encoding.
+ */
+export function decodeXml(bytes: Uint8Array): string {
+  const start = String.fromCharCode(...bytes.subarray(0, declarationBytesMax));
+  if (start.startsWith("\xff\xfe") || start.startsWith("<\0")) return new TextDecoder("utf-16le").decode(bytes);
+  if (start.startsWith("\xfe\xff") || start.startsWith("\0<")) return new TextDecoder("utf-16be").decode(bytes);
+  const [, label] = /^<\?xml[^>]*\sencoding\s*=\s*["']([\w.-]+)/.exec(start) ?? [];
+  const declared = ignoring([RangeError], () => new TextDecoder(label));
+  // .NET declares UTF-16 in documents that it then sends as UTF-8.
+  return (declared?.encoding.startsWith("utf-16") === false ? declared : new TextDecoder()).decode(bytes);
 }
 
 /** The elements in an element. */
@@ -79,9 +97,10 @@ const nameStart = "A-Za-z_\\xc0-\\xd6\\xd8-\\xf6\\xf8-\\u02ff\\u0370-\\u037d\\u0
   "\\u2070-\\u218f\\u2c00-\\u2fef\\u3001-\\udb7f\\uf900-\\ufdcf\\ufdf0-\\ufffd";
 const localName = `[${nameStart}][${nameStart}\\udc00-\\udfff\\d.\\xb7\\u0300-\\u036f\\u203f\\u2040-]*`;
 const qualifiedName = `(?:(${localName}):)?(${localName})`;
+const literal = `(?:(?:"[^"]*"|'[^']*')${space}*)?`;
 const patterns = {
   declaration: new RegExp(`<\\?xml${space}+version[^<>?]*\\?>`, "y"),
-  doctype: new RegExp(`<!DOCTYPE${space}[^[>]*(?:>|\\[[^]*?\\]${space}*>)`, "y"),
+  doctype: new RegExp(`<!DOCTYPE${space}[^[>"']*${literal}${literal}(?:>|\\[[^]*?\\]${space}*>)`, "y"),
   instruction: new RegExp(`<\\?(?![xX][mM][lL](?:${space}|\\?))${localName}(?=${space}|\\?>)`, "y"),
   tagStart: new RegExp(`<${qualifiedName}`, "y"),
   attribute: new RegExp(`${space}+${qualifiedName}${space}*=${space}*(?:"([^<"]*)"|'([^<']*)')`, "y"),

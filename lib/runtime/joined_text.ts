@@ -1,10 +1,13 @@
 /** Reads a stream of chunks as one text. */
 
 /**
- * Decodes chunks of UTF-8. They are copied into one buffer: a string or an array for each would take many times their
- * size if a client sends single bytes.
+ * Decodes chunks, by default as UTF-8. They are copied into one buffer: a string or an array for each would take many
+ * times their size if a client sends single bytes.
  */
-export async function joinText(chunks: AsyncIterable<Uint8Array>): Promise<string> {
+export async function joinText(
+  chunks: AsyncIterable<Uint8Array>,
+  decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes),
+): Promise<string> {
   let [bytes, length] = [new Uint8Array(0), 0];
   try {
     for await (const chunk of chunks) {
@@ -14,7 +17,7 @@ export async function joinText(chunks: AsyncIterable<Uint8Array>): Promise<strin
       bytes.set(chunk, length);
       length = end;
     }
-    return new TextDecoder().decode(bytes.subarray(0, length));
+    return decode(bytes.subarray(0, length));
   } finally {
     // The garbage collector would let many such buffers pile up.
     bytes.buffer.transfer(0);

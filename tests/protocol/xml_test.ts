@@ -27,6 +27,7 @@ Deno.test("the reader accepts the same documents as a library, and reads the sam
   );
   const start = fc.constantFrom(
     ...["", "\ufeff", '<?xml version="1.0" encoding="utf-8" ?>\r\n', ' <?xml version="1.0"?>', "<?xml-style a?>"],
+    ...[`<!DOCTYPE a PUBLIC "b" 'a>[.dtd' >`, '<!DOCTYPE a SYSTEM "a>[.dtd"[]>'],
     ...["<!DOCTYPE a>", '<!DOCTYPE a SYSTEM "a.dtd" [<!ELEMENT a ANY>] >\n', "<!-- -->", "<?a?>", "x"],
   );
   const end = fc.constantFrom("", "", "\n", "<!---->", "<a/>", "x");

@@ -429,12 +429,16 @@ export async function* readBody(
 }
 
 /**
- * Reads a body as text.
+ * Reads a body as text: in UTF-8, unless `decode` is given.
  *
  * @throws {BodyError} When the body has more than `bytesMax` bytes, or ends early.
  */
-export function readText(request: WebRequest, bytesMax: number): Promise<string> {
-  return joinText(readBody(request, { size: undefined, bytesMax }));
+export function readText(
+  request: WebRequest,
+  bytesMax: number,
+  { decode }: { readonly decode?: (bytes: Uint8Array) => string } = {},
+): Promise<string> {
+  return joinText(readBody(request, { size: undefined, bytesMax }), decode);
 }
 
 /** The stream of a body. Tells a client that waits for "100 Continue" to send it. */

@@ -1,5 +1,6 @@
 import { parseXml } from "@rgrove/parse-xml";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { Buffer } from "node:buffer";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { bytesOf } from "../../storage/sample.ts";
 import { needs, testWithNet } from "../../support/permission.ts";
@@ -138,6 +139,26 @@ testWithNet("a Mac finds its files, although it sends names in another Unicode f
   assertEquals((await folder.list(`${spelt}/`)).length, 2);
   assertEquals(await folder.bring("MOVE", `${spelt}/a.txt`, `/${spelt}/b.txt`), 201);
   assertEquals(await folder.get(`${encodeURIComponent("Men\u00fas")}/b.txt`), "a");
+});
+
+testWithNet("a request in UTF-16, or in the encoding that it declares, keeps its letters", async () => {
+  await using folder = await Folder.open();
+  const documentIn = (label: string) =>
+    `<?xml version="1.0" encoding="${label}"?><propertyupdate xmlns="DAV:">` +
+    `<set><prop><by xmlns="a:">Jürgen</by></prop></set></propertyupdate>`;
+  const bodies = [
+    Buffer.from(`\ufeff${documentIn("UTF-16")}`, "utf16le"),
+    Buffer.from(`\ufeff${documentIn("UTF-16")}`, "utf16le").swap16(),
+    Buffer.from(documentIn("UTF-16LE"), "utf16le"),
+    Buffer.from(documentIn("UTF-16BE"), "utf16le").swap16(),
+    Buffer.from(documentIn("ISO-8859-1"), "latin1"),
+    ...["UTF-8", "utf-16", "unknown"].map((label) => Buffer.from(documentIn(label))),
+  ];
+  for (const [index, body] of bodies.entries()) {
+    await folder.ask("PUT", `${index}.txt`, { body: "a" });
+    assertEquals((await folder.ask("PROPPATCH", `${index}.txt`, { body: new Uint8Array(body) })).status, 207);
+    assertEquals((await folder.ask("PROPFIND", `${index}.txt`)).text.includes(">Jürgen<"), true, `${index}`);
+  }
 });
 
 testWithNet("the ring's own files are not counted", async () => {
