@@ -43,12 +43,11 @@ export function placeholdersIn(path: string): ReadonlySet<string> {
 interface Entry<Rule> {
   readonly rule: Rule;
   readonly order: number;
-  readonly pattern?: RegExp;
 }
 
 /** The patterns whose whole segments before `*` are the same, and those that have more. */
 interface Branch<Rule> {
-  readonly entries: Entry<Rule>[];
+  readonly entries: (Entry<Rule> & Pattern)[];
   /** By the next segment; {@linkcode anySegment} for `:name`. */
   next?: Map<string, Branch<Rule>>;
 }
@@ -60,6 +59,8 @@ const anySegment = "/";
 interface Pattern {
   readonly pattern: RegExp;
   readonly keys: readonly string[];
+  /** The text after `*`. A search for it is much faster than the pattern. */
+  readonly tail: string;
 }
 
 /** A rule, and what it has matched. */
@@ -106,7 +107,7 @@ export class PathTable<Rule> {
     this.#patternCount++;
     let branch = this.#patterns;
     for (const key of parsed.keys) branch = (branch.next ??= new Map()).getOrInsert(key, { entries: [] });
-    branch.entries.push({ rule, order, pattern: parsed.pattern });
+    branch.entries.push({ rule, order, ...parsed });
     return undefined;
   }
 
@@ -119,8 +120,9 @@ export class PathTable<Rule> {
       found.push({ rule, order, captures: {} });
     }
     const search = ({ entries, next }: Branch<Rule>, start: number) => {
-      for (const { rule, order, pattern } of entries) {
-        const { groups, indices } = pattern?.exec(path) ?? {};
+      for (const { rule, order, pattern, tail } of entries) {
+        if (!path.includes(tail)) continue;
+        const { groups, indices } = pattern.exec(path) ?? {};
         if (groups !== undefined) found.push({ rule, order, captures: groups, spans: indices?.groups });
       }
       if (next === undefined || start > path.length) return;
@@ -169,9 +171,10 @@ function parsePath(path: string, withBelow: boolean): Pattern | string | { reado
   const keys = decoded.replace(/\/[^/]*\*.*/s, "").split("/").slice(1, branchDepthMax + 1).map((segment) =>
     segment.startsWith(":") ? anySegment : unescapeMarks(segment)
   );
-  if (withBelow) return { keys, pattern: new RegExp(`^${source}(?:/|$)`, "su") };
+  const tail = decoded.includes("*") ? unescapeMarks(parts.at(-1) ?? "") : "";
+  if (withBelow) return { keys, tail, pattern: new RegExp(`^${source}(?:/|$)`, "su") };
   // `/*.js` is meant for files, not for a folder such as `/next.js/`.
-  return { keys, pattern: new RegExp(`^${source}${/\*[^/]*$/.test(decoded) ? "" : "/?"}$`, "dsu") };
+  return { keys, tail, pattern: new RegExp(`^${source}${/\*[^/]*$/.test(decoded) ? "" : "/?"}$`, "dsu") };
 }
 
 /** The error for a path such as `/*:`, which people write who know YAML. */
