@@ -32,7 +32,7 @@ interface Deploy {
   readonly plan: Pick<DeployPlan, "deleted">;
 }
 
-/** What a `netlify.toml` says about the live site. */
+/** The settings of a `netlify.toml` for the live site. */
 interface Settings {
   /** The site's folder, relative to the file. Absent if Netlify's dashboard has it. */
   readonly publish: string | undefined;

@@ -9,7 +9,7 @@ import type { FileChange } from "../../files/backend.ts";
 import type { ClientFile } from "../../files/client_file.ts";
 import { triesMax } from "../../files/conditional_write.ts";
 import { ResourceError } from "../../files/problem.ts";
-import { spelledAs } from "../../files/spellings.ts";
+import { spelledAs } from "../../files/access/spellings.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { Stamp } from "../../ring/stamp.ts";

@@ -12,7 +12,7 @@ import type { ChangeResult, FileChange } from "../../files/backend.ts";
 import { type ClientFile, isInRing, tagOf } from "../../files/client_file.ts";
 import { searchedForms } from "../../files/file_request.ts";
 import { ResourceError } from "../../files/problem.ts";
-import { spelledAs } from "../../files/spellings.ts";
+import { spelledAs } from "../../files/access/spellings.ts";
 import { internalNames, kindOf } from "../../protocol/internal_files/names.ts";
 import { commandId } from "../../protocol/records/command_id.ts";
 import { isHeadersFile, isInternalFile, quoteText } from "../../protocol/records/name.ts";

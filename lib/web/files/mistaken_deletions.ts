@@ -4,7 +4,7 @@
  *
  * 1. rclone deletes a name after its upload has failed, to remove a partial file. A ring stores no partial files, so
  *    that would delete the old one. This deletion is refused.
- * 2. A list can spell an accent in another form of Unicode than the client (`lib/files/spellings.ts`). lftp misses its
+ * 2. A list can spell an accent in another form of Unicode than the client (`lib/files/access/spellings.ts`). lftp misses its
  *    name there, writes it, and then deletes the listed one, which is the same file or folder. This deletion succeeds
  *    and does nothing. Finder deletes by the name that it has written.
  */

@@ -1,20 +1,20 @@
 /**
  * Spellings: the form of Unicode in which a client has named a new file or folder. The ring stores the composed form
- * (`file_request.ts`), but WebDAV lists the spelling: a program that syncs has to find the name that it has uploaded.
+ * (`../file_request.ts`), but WebDAV lists the spelling: a program that syncs has to find the name that it has uploaded.
  *
  * A name keeps its spelling while it has a file, as on a Mac's disk. If an edit changed it, `rclone bisync` would see
  * a new file and a deleted one, and apply that deletion to its only copy.
  */
-import { isMarker } from "../protocol/internal_files/marker.ts";
-import { factOf, withFacts } from "../protocol/records/facts.ts";
-import { movedTo } from "../protocol/records/move.ts";
-import { folderAbove, isInternalFile } from "../protocol/records/name.ts";
-import { exists } from "../ring/file_record.ts";
-import { forEachInTurns } from "../runtime/turn.ts";
-import { isTooLong } from "./access/permission.ts";
-import { recordOfName } from "./access/put_by.ts";
-import type { FileChange, Files, WriteRequest } from "./backend.ts";
-import { isAscii } from "./file_request.ts";
+import { isMarker } from "../../protocol/internal_files/marker.ts";
+import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { movedTo } from "../../protocol/records/move.ts";
+import { folderAbove, isInternalFile } from "../../protocol/records/name.ts";
+import { exists } from "../../ring/file_record.ts";
+import { forEachInTurns } from "../../runtime/turn.ts";
+import { isTooLong } from "./permission.ts";
+import { recordOfName } from "./put_by.ts";
+import type { FileChange, Files, WriteRequest } from "../backend.ts";
+import { isAscii } from "../file_request.ts";
 
 type Records = Pick<Files, "look" | "past" | "folderOf">;
 
