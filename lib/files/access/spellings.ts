@@ -2,8 +2,8 @@
  * Spellings: the form of Unicode in which a client has named a new file or folder. The ring stores the composed form
  * (`../file_request.ts`), but WebDAV lists the spelling: a program that syncs has to find the name that it has uploaded.
  *
- * A name keeps its spelling while it has a file, as on a Mac's disk. If an edit changed it, `rclone bisync` would see
- * a new file and a deleted one, and apply that deletion to its only copy.
+ * A name keeps its spelling while it has a file, as on a Mac's disk. If an edit changed it, such a program would see
+ * a new file and a deleted one.
  */
 import { isMarker } from "../../protocol/internal_files/marker.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
