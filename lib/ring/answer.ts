@@ -10,7 +10,7 @@ export type Replaceable = Stamp | "";
 
 /** The answer to a request for one file. The body of a GET that is 200 follows it. */
 export interface FileAnswer {
-  readonly type: "GET" | "PUT" | "DELETE" | "KEEP" | "CHANGE" | "RESTORE" | "PURGE" | "WITHDRAW";
+  readonly type: "GET" | "PUT" | "DELETE" | "KEEP" | "CHANGE" | "RESTORE" | "PURGE" | "WITHDRAW" | "REPLACED";
   readonly item: string;
   /** 200, 201, 404, 409, 412, 503, 504 or 507, as in HTTP. With 412, the other fields describe the existing file. */
   readonly status: number;

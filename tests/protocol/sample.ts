@@ -79,6 +79,7 @@ export const requests: readonly (ClientRequest | BodyMessage | FetchMessage)[] =
   { type: "PLAN", prefix: "css/", at: 784_111_777_000, after: "", partial: true },
   { type: "RESTORE", item: "a", stamp, replaces: "", command: "mwu5xb9ka0", what: "undo" },
   { type: "PURGE", item: "a" },
+  { type: "REPLACED", item: "a" },
   { type: "ENDED", after: "784111777000" },
   { type: "LIST", prefix: "css/", after: "css/a" },
   { type: "LIST", prefix: "", after: "", own: true },

@@ -165,6 +165,8 @@ function rowsFor(
       ["- AW-- r", { type: "ROLLBACK", id: deploy }, undefined, '"put"'],
     ],
     WITHDRAW: [["- AW-- r", { type: "WITHDRAW", list: preview }]],
+    // A key ends only the links to places that it may write.
+    REPLACED: [["- AWRD r", { type: "REPLACED", item: "team" }]],
     DELETE: [
       ["- A--- r", { type: "DELETE", item: "open/new" }],
       ["- AW-- r", { type: "DELETE", item: "team/new" }],

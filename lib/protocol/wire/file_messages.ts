@@ -151,6 +151,8 @@ export const fileRequests = {
   PUBLISH: objectOf({ list: readListStart }, inCommand),
   /** Ends a preview, and the earlier ones of its name. */
   WITHDRAW: objectOf({ list: readListStart }, inCommand),
+  /** Ends the share links in a folder, as another folder is about to get its name. `item` has no slash at its end. */
+  REPLACED: objectOf({ item: readName }, inCommand),
 };
 
 export type PackRequest = Message<typeof fileRequests, "PACK">;
@@ -207,4 +209,5 @@ export const fileAnswers: Readonly<Record<FileAnswer["type"], Reader<Omit<FileAn
   RESTORE: readAnswer,
   PURGE: readAnswer,
   WITHDRAW: readAnswer,
+  REPLACED: readAnswer,
 };

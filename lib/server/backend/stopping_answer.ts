@@ -16,7 +16,7 @@ const refused: readonly Incoming["type"][] = [
   ...lasting,
   ...["LIST", "BODIES", "FORGET", "COMPUTER", "GC"] as const,
   ...["LOG", "VERSIONS", "PLAN", "RESTORE", "PURGE", "DELETED", "EMPTY", "ENDED"] as const,
-  ...["KEEP", "OFFER", "PACK", "CHANGE", "JUDGE", "PUBLISH", "WITHDRAW", "ROLLBACK"] as const,
+  ...["KEEP", "OFFER", "PACK", "CHANGE", "JUDGE", "PUBLISH", "WITHDRAW", "REPLACED", "ROLLBACK"] as const,
 ];
 
 /** How long a handshake is delayed, and how often its connection is checked meanwhile, in milliseconds. */

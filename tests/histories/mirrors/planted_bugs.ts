@@ -314,6 +314,13 @@ export const mirrorBugs: readonly PlantedBug[] = [
     replace: "false",
   },
   {
+    name: "a link opens the folder that has replaced its own",
+    rule: "equal",
+    file: "lib/sync/mirror/folders/replaced_folders.ts",
+    find: "this.#set(folder, { original: last });",
+    replace: "",
+  },
+  {
     name: "a mirror calls a folder with a new file empty",
     rule: "saves",
     file: "lib/sync/mirror/wait/due_names.ts",

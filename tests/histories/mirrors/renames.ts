@@ -1,6 +1,7 @@
 /** The situations in which a file or a folder is renamed (`situations.ts`). */
 import { type Content, encodePath, hashOf } from "../names.ts";
-import { visitors } from "../people.ts";
+import { type Person, visitors } from "../people.ts";
+import { followLink } from "../steps/access.ts";
 import { act, comeToRest, expectInRing, otherThan, pass, putInRing } from "./scenes.ts";
 import { inTurns, type MachineKind, restAll } from "./single_steps.ts";
 import type { Fate } from "./watched_disk.ts";
@@ -224,6 +225,63 @@ export const renameEdited: MachineKind<{ readonly contents: readonly Content[]; 
       machines.destroyed.accept(other);
     }
     return inTurns(turns(), scene);
+  },
+};
+
+interface ReplaceShared {
+  readonly contents: readonly Content[];
+  /** The fate of the shared folder. With `kept`, only its file is deleted. */
+  readonly old: "deleted" | "renamed" | "kept";
+  /** Whether the new file has the name of the old one. */
+  readonly isSameName?: true;
+  readonly isOff?: true;
+}
+
+/** Saves a file under the name of a shared folder. The guest may read it only if the folder is still the same. */
+export const replaceShared: MachineKind<ReplaceShared> = {
+  weight: 3,
+  choose: (dice) => ({
+    contents: [dice.content(), dice.content()],
+    old: dice.oneOf("deleted", "renamed", "kept"),
+    ...(dice.chance(0.5) && { isSameName: true }),
+    ...(dice.chance(0.7) && { isOff: true }),
+  }),
+  plan({ id, on, contents: [first, second], old, isSameName, isOff }, scene) {
+    const { actor, machines, ring, setup } = scene;
+    if (setup.mirrors !== "private") return undefined;
+    const [folder, renamed, key] = [`trip${id}/`, `past${id}/`, `guest${id}`];
+    const name = folder + (isSameName ? "1" : "2");
+    const server = ring.at(0);
+    const isReadBy = async (person: Person, file: string) =>
+      (await server.get(person, encodePath(machines.prefix + file))).status === 200;
+    async function* turns() {
+      await act({ id, on, do: "save", name: `${folder}1`, content: first }, scene);
+      // The mirrored folder may be public.
+      if (!(yield* comeToRest(scene)) || await isReadBy(visitors.stranger, `${folder}1`)) return;
+      const { isOk, text } = await actor.ring("key", "add", key, "--link", "--read", machines.prefix + folder);
+      if (!isOk) return;
+      const guest: Person = { ...visitors.stranger, name: key, link: /_ring\/\S+/.exec(text)?.[0] ?? "" };
+      await followLink(server, guest);
+      if (!await isReadBy(guest, `${folder}1`)) machines.noteUnequal(`the link does not open ${folder}`);
+      if (isOff) await act({ id, on, do: "stop" }, scene);
+      if (old === "renamed") await act({ id, on, do: "rename", place: folder, to: renamed }, scene);
+      if (old === "deleted") await act({ id, on, do: "unlink", place: folder }, scene);
+      await act({ id, on, do: "save", name, content: second }, scene);
+      if (old === "kept" && !isSameName) await act({ id, on, do: "unlink", place: `${folder}1` }, scene);
+      if (isOff) await act({ id, on, do: "start" }, scene);
+      await pass(scene, { on, ms: 45_000 });
+      if (await isReadBy(guest, name) !== (old === "kept")) {
+        machines.noteUnequal(`the link to ${folder} ${old === "kept" ? "has ended" : "opens another folder"}`);
+      }
+      if (old === "renamed" && !await isReadBy(guest, `${renamed}1`)) {
+        machines.noteUnequal(`the link has not followed ${folder} to ${renamed}`);
+      }
+      await actor.ring("key", "remove", key);
+      machines.lookAtRing({ isByMirror: true });
+      yield;
+      yield* restAll(scene);
+    }
+    return { ...inTurns(turns(), scene), hasSeveralCommands: true };
   },
 };
 

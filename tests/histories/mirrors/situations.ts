@@ -19,6 +19,7 @@ import {
   renameInOutage,
   renamePrivate,
   renameWhileOff,
+  replaceShared,
 } from "./renames.ts";
 import { act, comeToRest, otherThan, pass, putInRing } from "./scenes.ts";
 import { inTurns, type MachineKind, restAll } from "./single_steps.ts";
@@ -392,6 +393,7 @@ export const situations: Readonly<Record<string, MachineKind>> = {
   renameWhileOff,
   renameInOutage,
   renameEdited,
+  replaceShared,
   hideFolder,
   smallDisk,
   renameIgnored,

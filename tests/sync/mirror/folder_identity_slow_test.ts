@@ -71,15 +71,15 @@ for (const edits of ["save album/tax/1", "save album/tax/1; save album/tax/2"]) 
   });
 }
 
-testWithoutSite("a link stays if its folder is swapped for one with the same file names", async (owner) => {
+testWithoutSite("a link ends if its folder is swapped for one with the same file names", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
   type(owner, "save album/1; save export/1; save export/2");
   await mirrors.pass(1000);
   const findPlace = await share(owner, "album/");
   type(owner, "mv album old; mv export album");
   await mirrors.pass(15_000);
-  assertEquals(await findPlace(), "album/");
-  assertMatch(mirrors.a.output, /link "Oma" can now read \d files?: .*"album\/2"/);
+  assertEquals(await findPlace(), undefined);
+  assertMatch(mirrors.a.output, /The share link to "album\/" no longer works/);
 });
 
 testWithoutSite("an unsent file follows a shared folder, but not a folder that is moved into one", async (owner) => {

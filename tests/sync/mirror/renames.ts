@@ -1,4 +1,5 @@
 /** The actions of a person who renames and shares folders. */
+import { cpSync } from "node:fs";
 import type { Owner } from "../../cli/owner.ts";
 import type { PlayedMirrors } from "./played_mirrors.ts";
 
@@ -17,6 +18,7 @@ export async function share(owner: Owner, folder: string): Promise<() => Promise
 export function type(owner: Owner, commands: string): void {
   for (const [verb, name = "", to] of commands.split("; ").map((command) => command.split(" "))) {
     if (verb === "mv") Deno.renameSync(owner.path(`a/${name}`), owner.path(`a/${to}`));
+    else if (verb === "cp") cpSync(owner.path(`a/${name}`), owner.path(`a/${to}`), { recursive: true });
     else if (verb === "mkdir") Deno.mkdirSync(owner.path(`a/${name}`));
     else owner.save({ [`a/${name}`]: verb === "save" ? `saved as ${name}` : undefined });
   }

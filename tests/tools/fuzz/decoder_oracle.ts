@@ -174,6 +174,7 @@ function encode(message: Message): Uint8Array {
     case "JUDGE":
     case "PUBLISH":
     case "WITHDRAW":
+    case "REPLACED":
     case "DEPLOYS":
     case "ROLLBACK":
     case "RESTORE":

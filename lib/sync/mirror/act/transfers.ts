@@ -10,6 +10,7 @@
 import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
 import { databaseOf } from "../../../protocol/records/sqlite_files.ts";
 import { inlineBytesMax } from "../../../ring/file_record.ts";
+import type { ReplacedFolders } from "../folders/replaced_folders.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import type { FolderStep, RingStep } from "../plan.ts";
 
@@ -58,6 +59,7 @@ interface Job extends Batch {
   readonly laneCount: number;
   /**
    * The folders that it moves files into. A renamed private folder stays private only if its new name has no files yet.
+   * Also the replaced folders that it moves files out of: their links have to follow before new files end them.
    */
   readonly entered: ReadonlySet<string>;
 }
@@ -184,7 +186,7 @@ export class Transfers {
   /** Adds the batches of one plan. They begin in this order, and before those of earlier plans. */
   add(batches: readonly Batch[]): void {
     for (const batch of batches.toReversed()) {
-      const job = jobOf(batch);
+      const job = jobOf(batch, this.#parts.folder.replaced);
       for (const name of job.names) this.#books.hold(name);
       if (job.steps.some(({ type }) => type === "remove")) this.#removing.add(job);
       this.#waiting.getOrInsert(job.lane, []).push(job);
@@ -270,7 +272,7 @@ export class Transfers {
   }
 }
 
-function jobOf(batch: Batch): Job {
+function jobOf(batch: Batch, replaced: ReplacedFolders): Job {
   const { to, steps, bytes } = batch;
   const weight = Math.max(bytes, Math.min(steps.length * fileBytesMin, batchBytesMax));
   const { bytesMax, count } = lanes.find(({ bytesMax }) => weight <= bytesMax) ?? lanes[2];
@@ -278,7 +280,7 @@ function jobOf(batch: Batch): Job {
   // One move stands for all between the same two folders.
   const samples = new Map(moves.map(({ name, from = "" }) => [`${parentOf(from)}\n${parentOf(name)}`, { name, from }]));
   const entered = samples.values().flatMap(({ name, from }) =>
-    foldersOf(name).filter((folder) => !from.startsWith(`${folder}/`))
+    foldersOf(name).filter((folder) => !from.startsWith(`${folder}/`)).concat(replaced.above(from))
   );
   return {
     ...batch,

@@ -117,6 +117,17 @@ export class FolderIdentities {
     return true;
   }
 
+  /**
+   * Whether a move keeps the path of its file below one of its folders, and leads into another folder than that one.
+   * `original` is the identity of that folder, if it is not the last one in the state.
+   */
+  entersOther(move: Renaming, { folder, original }: { folder: string; original: string | undefined }): boolean {
+    const rest = move.from.slice(folder.length);
+    if (!move.to.endsWith(rest)) return false;
+    const [{ now }, own] = [this.#look(move.to.slice(0, -rest.length)), original ?? this.#look(folder).noted[0]];
+    return isExact(now) && isExact(own) && now !== own;
+  }
+
   /** The outermost folder that has certainly moved with a file. */
   #findRenaming(move: Renaming): Renaming | undefined {
     for (const from of foldersOf(move.from)) {
@@ -145,7 +156,7 @@ export class FolderIdentities {
 }
 
 /** Whether an inode comes with its time of creation. */
-function isExact(inode: string | undefined): boolean {
+export function isExact(inode: string | undefined): boolean {
   return inode?.includes(" ") === true;
 }
 

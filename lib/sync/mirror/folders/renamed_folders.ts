@@ -81,6 +81,7 @@ export class RenamedFolders {
     const added = [...folder.changed.keys()].filter((name) => name.startsWith(`${from}/`) && !state.findFile(name));
     const record = ring.find(names[0] ?? "");
     if (!writer.renameFolder(from, to)) return false;
+    folder.replaced.rename(renaming);
     renameFolders(renaming, this.#parts);
     await forEachInTurns(names, (name) => this.#moveState(name, renaming));
     for (const name of added) this.#books.planAgain(newName(name, renaming));

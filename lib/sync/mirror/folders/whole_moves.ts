@@ -36,7 +36,9 @@ export async function withCarriedFiles(
   { entries, parts, books }: { entries: readonly Entry[]; parts: MirrorParts; books: Bookkeeping },
 ): Promise<readonly RingStep[]> {
   const folders = new FolderIdentities(parts);
-  const renamings = folders.findUnsentRenamings(planned.flatMap(({ type, name }) => type === "remove" ? name : []));
+  // A new folder may have all the file names of a renamed one.
+  const mayHaveLeft = ({ type, name }: RingStep) => type === "remove" || parts.folder.replaced.above(name).length > 0;
+  const renamings = folders.findUnsentRenamings(planned.filter(mayHaveLeft).map(({ name }) => name));
   if (renamings.size === 0) return planned;
   // In a site, visitors would miss a page between its move and its upload.
   const whole = parts.place.isPrivate ? withReusedNames(planned, { entries, renamings, parts }) : planned;
@@ -209,10 +211,16 @@ export async function divideBatch(
   const entered = new Set(moves.values().map(({ to }) => to));
   // Without its `_headers`, the old folder would be open for a moment.
   const leaves = ({ type, name }: RingStep) => type === "remove" && isIn(left, name) && !isHeadersFile(name);
+  // A new file under the old name of a folder would end its links before they have followed it.
+  const takesOldName = (step: RingStep) =>
+    step.type === "put" && step.replaces === "" &&
+    foldersOf(step.name).some((folder) => left.has(folder) && !step.from?.startsWith(`${folder}/`));
   const stageOf = ({ steps }: Group<RingStep>) => {
     const [renaming] = steps.flatMap((step) => moves.get(step) ?? []);
-    if (renaming) return isIn(entered, renaming.to) ? "arriving" : isIn(left, renaming.from) ? "inner" : "moving";
-    if (steps.some(({ type, name }) => type === "put" && isIn(entered, name))) return "added";
+    const followsMove = steps.some(takesOldName);
+    if (renaming && (followsMove || isIn(entered, renaming.to))) return "arriving";
+    if (renaming) return isIn(left, renaming.from) ? "inner" : "moving";
+    if (followsMove || steps.some(({ type, name }) => type === "put" && isIn(entered, name))) return "added";
     return steps.some(leaves) ? "leaving" : "moving";
   };
   const { leaving, inner, moving, arriving, added } = Object.groupBy(groupSteps(steps, () => 0), stageOf);

@@ -111,7 +111,11 @@ export class Evidence {
           "copy that file, too, or create an empty one",
       );
     }
-    if (isCopy) state.noteFact("copied", state.lastWrite());
+    if (isCopy) {
+      state.noteFact("copied", state.lastWrite());
+      // All folders of a copy have other identities.
+      this.#parts.folder.replaced.forget();
+    }
     if (isCopy || state.fact("doubted") === "") state.noteFact("doubted", String(clock.date()));
     if (isCopy || rules !== this.#seen.rules) await this.#doubtChanged(isCopy ? "copy" : "rules");
     if (!this.#hasCollected) await this.#doubtUnknown();

@@ -9,12 +9,15 @@
 import { basename } from "node:path";
 import { isForNewFiles } from "../../../protocol/records/excluded_names.ts";
 import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
+import { ignoring } from "../../../runtime/errors.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { forEachInTurns, Turns } from "../../../runtime/turn.ts";
 import { FolderWatcher } from "../../folder/folder_watcher.ts";
 import { isPartName } from "../../folder/part_files.ts";
 import type { Reason } from "../../folder/selection.ts";
 import type { FolderEvent } from "../../folder/watches.ts";
+import { LocalError } from "../../local_error.ts";
+import { ReplacedFolders } from "../folders/replaced_folders.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import { Seal } from "../note/seal.ts";
 import { isSameFile, sizeAndDate, type SyncedFile } from "../note/state.ts";
@@ -90,6 +93,7 @@ export class MirroredFolder implements Disposable {
   readonly passedOver: ReadonlySet<string> = this.#passedOver;
   /** The outermost ignored folders that were seen since the start of the last scan. */
   readonly ignoredFolders: ReadonlySet<string> = this.#ignoredFolders;
+  readonly replaced: ReplacedFolders;
   readonly #parts: FolderParts;
   /** The names that the system has reported. */
   #touched = new Map<string, Touch>();
@@ -109,6 +113,7 @@ export class MirroredFolder implements Disposable {
 
   constructor(parts: FolderParts) {
     this.#parts = parts;
+    this.replaced = new ReplacedFolders(parts);
   }
 
   /** Begins to follow the folder, until it is disposed of. */
@@ -173,6 +178,18 @@ export class MirroredFolder implements Disposable {
     for (const name of folder === "" ? [] : foldersOf(`${folder}/`)) {
       const synced = state.findFolder(name);
       if (synced?.isOwn || synced?.stamp === "") this.noteChangedFolder(name);
+    }
+  }
+
+  /** Notes the identities of some folders without waiting for their events. One that has another is read again. */
+  identify(folders: Iterable<string>): void {
+    const { tree, clock, alarm } = this.#parts;
+    for (const name of folders) {
+      // The search for files reports a folder that cannot be read.
+      const found = ignoring([LocalError], () => tree.look(name));
+      if (found?.type !== "folder" || !this.replaced.noteIdentity(name, found.inode)) continue;
+      this.#touched.getOrInsert(name, { at: clock.now(), isWritten: false });
+      alarm.ring();
     }
   }
 
@@ -414,7 +431,7 @@ export class MirroredFolder implements Disposable {
       for (const { name } of entries) selection.noteName(name);
       if (folder !== "" && !this.#takesPart(`${folder}/`, search)) return;
       search.seen.add(`${folder}/`);
-      if (found !== undefined) state.noteInode(folder, found.inode);
+      if (found !== undefined) this.replaced.noteIdentity(folder, found.inode);
       const isEmpty = folder !== "" && entries.every(({ name }) => selection.isLitter(name));
       if (isEmpty && !this.#changedFolders.has(folder) && state.findFolder(folder) === undefined) {
         this.#changedFolders.set(folder, at);

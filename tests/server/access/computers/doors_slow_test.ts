@@ -34,6 +34,7 @@ const ofClients: { readonly [Type in Exclude<ClientRequest["type"], "ENDED" | "C
   KEEP: { item, sha256 },
   PUBLISH: { list: sha256 },
   WITHDRAW: { list: sha256 },
+  REPLACED: { item: "folder" },
   DEPLOYS: { prefix: "" },
   ROLLBACK: { id: "0abcdefghi" },
   OFFER: { item, length: 1, transfer: sha256 },
