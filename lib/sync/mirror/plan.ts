@@ -31,7 +31,7 @@ import { type Stamp, stampMillis } from "../../ring/stamp.ts";
 import { isConflict } from "./databases/database_logs.ts";
 
 /** The evidence that a change in the folder may be nobody's work: see `evidence.ts`. */
-export type Doubt = "copy" | "cut" | "emptied" | "noState" | "rules";
+export type Doubt = "copy" | "cut" | "noState" | "rules";
 
 /** A change of the folder's file: other users of the computer may no longer read it, or may read it again. */
 export type Chmod = "closes" | "opens";

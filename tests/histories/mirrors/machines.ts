@@ -43,9 +43,6 @@ const restMs = 130_000;
 /** How often each mirror may rest until no other one changes the ring any more. */
 const roundsMax = 12;
 
-/** A folder that had so many files, and is suddenly empty, may be a disk that is not mounted. */
-const suddenlyEmptyMin = 10;
-
 /** The findings of the model of mirrors. */
 export interface MirrorFindings {
   readonly lost: readonly string[];
@@ -170,8 +167,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
     this.emptyFolders.change(machine, () => machine.change(act, events));
     this.destroyed.accept(machine);
     const after = machine.folder.files;
-    const isEmptied = after.size === 0 && Math.max(before.size, this.files.size) >= suddenlyEmptyMin;
-    if (causesDoubt || isEmptied) this.#lastActions.noteDoubt(machine);
+    if (causesDoubt) this.#lastActions.noteDoubt(machine);
     if (!causesDoubt) this.#lastActions.noteAction(changedPlaces(before, after), { after, machine });
     const isOld = (name: string, content: Content) =>
       isRestore && before.get(name) !== content && this.#everInRing.has(`${content} ${name}`);

@@ -321,11 +321,12 @@ export const mirrorBugs: readonly PlantedBug[] = [
     replace: "",
   },
   {
-    name: "a mirror calls a folder with a new file empty",
+    name: "a mirror fills an emptied folder again",
     rule: "saves",
-    file: "lib/sync/mirror/wait/due_names.ts",
-    find: ' && !this.#hasVisibleFile("")',
-    replace: "",
+    file: "lib/sync/mirror/wait/waiting.ts",
+    find: "if (isOver) return { ...rest, entries: [...others, ...gone] };",
+    replace: "if (isOver) return { ...rest, entries: [...others, ...gone.map((one) => " +
+      '({ ...one, doubt: gone.length === fileCount ? "copy" as const : undefined }))] };',
   },
   {
     name: "a mirror in doubt takes a file out of the folder that the ring has deleted",

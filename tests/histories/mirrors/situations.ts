@@ -260,16 +260,19 @@ const smallDisk: MachineKind<{ readonly content: Content }> = {
   },
 };
 
-/** Replaces all files of a folder by one archive. The folder is never empty, so none of them may come back. */
-const packAll: MachineKind<{ readonly contents: readonly Content[] }> = {
+/** Deletes all files of a folder, and may put an archive in their place. None of them may come back. */
+const packAll: MachineKind<{ readonly contents: readonly Content[]; readonly staysEmpty?: true }> = {
   weight: 1,
-  choose: (dice) => ({ contents: Array.from({ length: 11 }, () => dice.shortContent()) }),
-  plan({ id, on, contents: [archive, ...contents] }, scene) {
+  choose: (dice) => ({
+    contents: Array.from({ length: 11 }, () => dice.shortContent()),
+    ...(dice.chance(0.5) && { staysEmpty: true }),
+  }),
+  plan({ id, on, contents: [archive, ...contents], staysEmpty }, scene) {
     async function* turns() {
       for (const content of contents) await act({ id, on, do: "save", name: `logs${id}/${content}`, content }, scene);
       if (!(yield* comeToRest(scene))) return;
       const { files } = scene.machine.folder;
-      await act({ id, on, do: "save", name: `all${id}.tar`, content: archive }, scene);
+      if (!staysEmpty) await act({ id, on, do: "save", name: `all${id}.tar`, content: archive }, scene);
       for (const place of files.keys()) await act({ id, on, do: "unlink", place }, scene);
       yield* restAll(scene);
     }

@@ -1,7 +1,11 @@
 /** Deletions do not spread from a mirror by accident, and can be taken back. */
+import { cpSync } from "node:fs";
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { testWithoutSite } from "../../cli/owner.ts";
+import { replaceMethod } from "../../server/double.ts";
+import { folderTexts } from "./folder_texts.ts";
 import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
+import { share } from "./renames.ts";
 
 testWithoutSite("many deletions are one change, which an undo brings back into every folder", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
@@ -40,18 +44,67 @@ testWithoutSite("a checkout that deletes and writes with short pauses is one cha
   assertEquals(await countCommands(), before + 1);
 });
 
-testWithoutSite("a folder that is empty or gone deletes nothing in the ring", async (owner) => {
+for (const isOff of [false, true]) {
+  testWithoutSite(`an emptied inbox stays empty, and an undo fills it again (off: ${isOff})`, async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner, ["--to", "inbox/", "--private"]);
+    const { a } = mirrors;
+    owner.save(manyTexts("a", 12));
+    await mirrors.pass(1000);
+    const findPlace = await share(owner, "inbox/");
+    if (isOff) await a.stop();
+    owner.save(manyTexts("a", 12, { isGone: true }));
+    if (isOff) await a.start(0);
+    await mirrors.pass(30_000);
+    assertEquals([await owner.names(), folderTexts(owner, "a"), folderTexts(owner, "b")], [[], {}, {}]);
+    assert(a.isCurrent && mirrors.b.isCurrent);
+    assertEquals(await findPlace(), "inbox/");
+    const [, id] = /12 deleted in the ring; to undo this: ring undo (\S+)/.exec(a.output) ?? [];
+    assertEquals((await owner.run(`undo ${id}`)).exitCode, 0);
+    await mirrors.pass(1000);
+    mirrors.assertTexts({ ...manyTexts("a", 12), ...manyTexts("b", 12) });
+  });
+}
+
+for (const disk of ["ext4", "ntfs-3g"]) {
+  testWithoutSite(`another disk with ${disk} that has only the state deletes nothing in the ring`, async (owner) => {
+    using stack = new DisposableStack();
+    for (const name of disk === "ext4" ? [] : ["statSync", "lstatSync"] as const) {
+      stack.use(replaceMethod(Deno, name, (stat) => (path) => {
+        const info = stat(path);
+        const isOnDisk = String(path).startsWith(owner.path("a"));
+        return isOnDisk ? Object.assign(info, { birthtime: null, mode: (info.mode ?? 0) | 0o777 }) : info;
+      }));
+    }
+    await using mirrors = await PlayedMirrors.start(owner);
+    owner.save(manyTexts("a/many", 12));
+    await mirrors.pass(1000);
+    await mirrors.a.stop();
+    Deno.renameSync(owner.path("a"), owner.path("old"));
+    cpSync(owner.path("old/.ring"), owner.path("a/.ring"), { recursive: true, preserveTimestamps: true });
+    await mirrors.a.start(0);
+    await mirrors.pass(30_000);
+    assertMatch(mirrors.a.output, /is a copy that may be incomplete, so 12 files stay/);
+    mirrors.assertTexts({ ...manyTexts("a/many", 12), ...manyTexts("b/many", 12) });
+  });
+}
+
+testWithoutSite("a folder that is deleted with its state deletes nothing in the ring", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner);
-  const { a, b } = mirrors;
+  owner.save(manyTexts("a/many", 12));
+  await mirrors.pass(1000);
+  // `rm -r` may reach the state last.
+  owner.save({ "a/many": undefined });
+  await mirrors.pass(3000);
+  owner.save({ "a": undefined });
+  await mirrors.pass(30_000);
+  assertEquals((await owner.names()).length, 12);
+});
+
+testWithoutSite("a folder whose disk is gone deletes nothing in the ring", async (owner) => {
+  await using mirrors = await PlayedMirrors.start(owner);
+  const { b } = mirrors;
   owner.save(manyTexts("a/many", 20));
   await mirrors.pass(1000);
-  // One folder is emptied while its mirror runs, the other while it does not.
-  await b.stop();
-  owner.save({ "a/many": undefined, "b/many": undefined });
-  await b.start(0);
-  await mirrors.pass(30_000);
-  assertMatch(a.output, /is suddenly empty, so 20 files stay as in the ring/);
-  mirrors.assertTexts({ ...manyTexts("a/many", 20), ...manyTexts("b/many", 20) });
   // The disk of the folder is taken away, and comes back.
   Deno.renameSync(owner.path("b"), owner.path("away"));
   Deno.mkdirSync(owner.path("b"));

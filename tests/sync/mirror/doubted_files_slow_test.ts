@@ -129,21 +129,3 @@ testWithoutSite("a new line doubts only the missing files that an old or a new l
   await mirrors.pass(30_000);
   assertEquals(await owner.names(), ["music/1.mp3", "videos/1.mp4"]);
 });
-
-testWithoutSite("a folder whose files are all replaced by others is not empty", async (owner) => {
-  await using mirrors = await PlayedMirrors.start(owner);
-  owner.save(manyTexts("a/logs", 12));
-  await mirrors.pass(1000);
-  owner.save({ "a/logs": undefined, "a/2025/logs.tar.gz": "packed" });
-  await mirrors.pass(30_000);
-  assertEquals(await owner.names(), ["2025/logs.tar.gz"]);
-});
-
-testWithoutSite("a folder is empty in spite of hidden files, litter and a new file of the ring", async (owner) => {
-  await using mirrors = await PlayedMirrors.start(owner);
-  owner.save(manyTexts("a/many", 12));
-  await mirrors.pass(1000);
-  owner.save({ "b/many": undefined, "b/.git/HEAD": "", "b/sub/Thumbs.db": "", "a/new.txt": "new" });
-  await mirrors.pass(30_000);
-  mirrors.assertTexts({ ...manyTexts("b/many", 12), "b/new.txt": "new" });
-});

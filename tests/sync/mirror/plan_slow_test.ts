@@ -364,9 +364,9 @@ Deno.test("a doubted name deletes nothing in the ring, unless its file was renam
     return [...ring, ...folder].map(({ type }) => type);
   };
   assertEquals(typesOf(missing), ["remove"]);
-  assertEquals(typesOf({ ...missing, doubt: "emptied" }), ["get"]);
+  assertEquals(typesOf({ ...missing, doubt: "copy" }), ["get"]);
   const renamed = { name: "new", local: { sha256: "x", modified: 1 } };
-  assertEquals(typesOf({ ...missing, doubt: "emptied" }, renamed), ["put", "remove"]);
+  assertEquals(typesOf({ ...missing, doubt: "copy" }, renamed), ["put", "remove"]);
 });
 
 Deno.test("a doubted content loses if the ring has had it, and any other is a conflict", () => {

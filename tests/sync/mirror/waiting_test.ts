@@ -31,7 +31,7 @@ const cases: readonly (readonly [rule: string, names: Observation[], now: number
 
 for (const [rule, names, now, due, nextMs] of cases) {
   Deno.test(rule, () => {
-    const usual = { fileCount: 100, isEmpty: false, mayFindMore: false, isCrowded: false, hasRenamedFolder: false };
+    const usual = { fileCount: 100, mayFindMore: false, isCrowded: false, hasRenamedFolder: false };
     const choice = chooseDue({ names, ...usual }, now);
     assertEquals([choice.entries.map(({ name }) => name), choice.nextMs], [due, nextMs]);
   });

@@ -7,7 +7,6 @@
  * | `noState` | the state is new, or a line has hidden a file from it | the files that the state lacks       |
  * | `copy`    | the file of the state may not be that of the last run | files that differ from the state     |
  * | `rules`   | `.ringignore` has changed                             | missing files that a line covers     |
- * | `emptied` | no visible file is left (`waiting.ts`)                | missing files                        |
  * | `cut`     | a copy or a power failure has left a part of a file   | that file                            |
  *
  * The state keeps the evidence until the doubted files were dealt with, so a restart finds the same doubts.
@@ -29,10 +28,12 @@ import { firstMerge, isSameFile } from "./state.ts";
 const sentences: Readonly<Record<Doubt, string>> = {
   copy: "is a copy that may be incomplete",
   cut: "has empty or truncated files, as after a power failure or an incomplete copy",
-  emptied: "is suddenly empty",
   noState: "has no record of an earlier run of the mirror",
   rules: `has new rules in ${ignoreFileName}`,
 };
+
+/** From this number of files on, the loss of all may be no deletion by a person. */
+export const emptiedMin = 10;
 
 /** While these stay the same, a missing file counts as deleted by a person. */
 interface Circumstances {
@@ -65,10 +66,11 @@ export class Evidence {
     if (isFirst) state.noteFact("restored", firstMerge.undecided);
     if (state.fact("trusted") === "") state.noteFact("trusted", JSON.stringify(this.#guess()));
     const trusted: Circumstances = JSON.parse(state.fact("trusted"));
-    // On ntfs-3g, all copies have the same identity. Only another path hints at one.
+    // On ntfs-3g, all copies have the same identity. Only another path hints at one, or the lack of all files.
     const isAmbiguous = !tree.traits.keepsModes && !birthtime?.getTime();
     const hasMoved = ![tree.root, ""].includes(state.fact("root"));
-    this.#seen = isAmbiguous && hasMoved ? { ...trusted, stateFile: "" } : trusted;
+    const lacksAll = () => state.fileCount >= emptiedMin && !state.names().some((name) => tree.findFacts(name));
+    this.#seen = isAmbiguous && (hasMoved || lacksAll()) ? { ...trusted, stateFile: "" } : trusted;
   }
 
   /**
@@ -196,7 +198,7 @@ export class Evidence {
 
   /**
    * Lets the missing files that a doubt brings back count as new ones. The evidence may be gone after a restart: a
-   * folder is no longer empty when its first file is back.
+   * copy no longer lacks all files when the first one is back.
    */
   forgetMissing(steps: readonly FolderStep[]): void {
     const missing = this.#findDoubted(steps).filter(({ sha256 }) => sha256 === undefined);

@@ -4,14 +4,12 @@
  */
 import pLimit from "p-limit";
 import { hash } from "node:crypto";
-import { basename } from "node:path";
 import { foldersOf, nameError, parentOf } from "../../../protocol/records/name.ts";
-import { ignoring } from "../../../runtime/errors.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { forEachInTurns, Turns } from "../../../runtime/turn.ts";
 import { exclusionLines, exclusionSentence, reasonText } from "../../folder/excluded_files.ts";
 import { hashFile, textBytesMax } from "../../folder/read_file.ts";
-import { isMissing, LocalError } from "../../local_error.ts";
+import { isMissing } from "../../local_error.ts";
 import type { Blocked } from "../act/obstacles.ts";
 import { batchBytesMax, type Transfers } from "../act/transfers.ts";
 import { FolderIdentities } from "../folders/folder_identity.ts";
@@ -24,7 +22,6 @@ import { TurnBudget } from "./turn_budget.ts";
 import {
   type Choice,
   chooseDue,
-  emptiedMin,
   endOfTime,
   fileRestLeftMs,
   type Observation,
@@ -96,7 +93,6 @@ export class DueNames {
     this.#hasGone = gone.length > 0;
     const observations = {
       names,
-      isEmpty: gone.length >= emptiedMin && !this.#hasVisibleFile(""),
       isCrowded,
       fileCount: state.fileCount,
       mayFindMore: folder.mayFindMore,
@@ -418,15 +414,6 @@ export class DueNames {
     const lines = reason === "key" ? exclusionLines([file]) : [exclusionSentence(file)];
     for (const line of lines) notes.warn(line);
     return true;
-  }
-
-  /** Whether a person sees a file below a folder. `rm -rf *` leaves the hidden ones. */
-  #hasVisibleFile(folder: string): boolean {
-    const { tree, selection } = this.#parts;
-    const isVisible = ({ name, isDirectory }: { name: string; isDirectory: boolean }) =>
-      !basename(name).startsWith(".") && (isDirectory ? this.#hasVisibleFile(name) : !selection.isLitter(name));
-    // The search for files reports a folder that cannot be read.
-    return ignoring([LocalError], () => tree.list(folder).some(isVisible)) ?? false;
   }
 }
 

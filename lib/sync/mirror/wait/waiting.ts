@@ -9,7 +9,6 @@
  * | gone              | for the last deletion, and for each new file that is not read yet: it may be this |
  * | moved             | for those files, and for deletions beside it: a renamed folder is one change      |
  * | new               | as a moved one, while a folder is renamed: it may be an edited file of that       |
- * | in an empty tree  | for the deletions, which are doubted: a download would hide that all was gone     |
  * | of a database     | for its other files (`database_logs.ts`)                                          |
  *
  * Times are in milliseconds, by the monotonic clock.
@@ -52,9 +51,6 @@ export const waitMsMax = {
 /** If at least this many files change, they are sent as one change. */
 export const togetherMin = 8;
 
-/** If at least this many files are gone, and none is left, their deletion is doubted. */
-export const emptiedMin = 10;
-
 /** The result of a look at one changed name. */
 export type Observation =
   & { readonly name: string }
@@ -80,8 +76,6 @@ export interface Observations {
   readonly names: readonly Observation[];
   /** How many files the state has. */
   readonly fileCount: number;
-  /** Whether the folder has no visible file. */
-  readonly isEmpty: boolean;
   /** Whether events or a scan may be about to add names. */
   readonly mayFindMore: boolean;
   /** Whether enough files wait for their transfers: see `turn_budget.ts`. */
@@ -101,7 +95,7 @@ export interface Choice {
 
 /** Chooses the names that the planner gets at the time `now`. */
 export function chooseDue(observations: Observations, now: number): Choice {
-  const { names, fileCount, isEmpty, mayFindMore, isCrowded, hasRenamedFolder } = observations;
+  const { names, fileCount, mayFindMore, isCrowded, hasRenamedFolder } = observations;
   const byType = Object.groupBy(names, ({ type }) => type) as { [Type in Observation["type"]]?: Observed<Type>[] };
   const { ready = [], gone: missing = [], unsettled = [], unread = [], queued = [] } = byType;
   const { due, gone } = withDatabaseLogs(
@@ -119,10 +113,6 @@ export function chooseDue(observations: Observations, now: number): Choice {
   const rest = { waiting: unsettled.map(({ name }) => name), nextMs: hasBacklog ? 0 : waitMs };
 
   if (gone.length === 0) return { ...rest, entries: others };
-  if (isEmpty && countLost(gone, due) >= emptiedMin) {
-    const doubted = gone.map((entry): Entry => ({ ...entry, doubt: "emptied" }));
-    return { ...rest, entries: (isOver || ripe.length > 0) && !expectsMove ? [...others, ...doubted] : [] };
-  }
   const retaken = new Set(ready.flatMap(({ name, before }) => before?.changed === unknownChangeTime ? name : []));
   const renamed = hasRenamedFolder && { hasRenamedFolder, retaken };
   if (expectsMove) return { ...rest, entries: withoutDeletions(others, { gone, waits: "moves", ...renamed }) };
@@ -151,12 +141,6 @@ export function fileRestLeftMs(
  */
 export function folderRestLeftMs({ since, at }: { since: number; at: number }, now: number): number {
   return since < now && now < since + waitMsMax.manyFiles ? at + restMs.manyFiles - now : 0;
-}
-
-/** How many of the missing files are neither renamed, nor changed in the ring. */
-function countLost(gone: readonly Entry[], others: readonly Entry[]): number {
-  const present = new Set(others.map(({ local }) => local?.sha256));
-  return gone.filter(({ synced, remote }) => remote?.sha256 === synced?.sha256 && !present.has(synced?.sha256)).length;
 }
 
 /** After `mv log log.1`, a new `log` waits for `log.1`: only the state of `log` shows that `log.1` was renamed. */
