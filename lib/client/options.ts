@@ -95,6 +95,8 @@ export interface PutOptions {
    * make room only if those fit, too.
    */
   readonly following?: number;
+  /** With `beside`: whether this is the content of a missing file. The server keeps its reserve for the site free. */
+  readonly spare?: boolean;
   /** The name of the file of which this is a copy: the server keeps the copy private if that is. */
   readonly source?: string;
   /** The readers of the content. The server makes the file private if its place lets others in. */

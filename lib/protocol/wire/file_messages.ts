@@ -111,6 +111,8 @@ export const fileRequests = {
     beside: readTrue,
     /** With `beside`: the bytes that the change still has to upload. Versions are evicted only if those fit, too. */
     following: readCount,
+    /** With `beside`: this is the content of a missing file, which must not take the reserve of the site. */
+    spare: readTrue,
     /** The name of the file whose content this is: the copy stays private if that is. */
     source: readName,
     /** As in the list of a change. A bucket refuses the file if it would get other readers. */

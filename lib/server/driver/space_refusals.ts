@@ -22,6 +22,18 @@ export function refusalForLack(lack: Lack, driver: StoreReader): Refusal {
   return { status: 507, error };
 }
 
+/**
+ * Admits the upload of a missing file as a spare copy (`site_reserve.ts`), or refuses it. Dispose of the admission when
+ * the upload has ended.
+ */
+export function admitMissing(name: string, { known, freshness, reserve }: Driver): Disposable | Refusal {
+  // The file may have arrived from another client meanwhile. The files of the site may use its reserve.
+  const record = freshness.isFirstFile(name) ? undefined : known.newest(name, undefined);
+  const release = record === undefined ? () => {} : reserve.admit(record);
+  if (release !== undefined) return { [Symbol.dispose]: release };
+  return { status: 507, error: "This server has no room left beside its reserve for the site (--site-reserve)" };
+}
+
 /** The answer to small files that would take the space of versions, although the rest of their change cannot fit. */
 export function refuseSmallFiles(files: Pick<NewBody, "size" | "following">, driver: StoreReader): Refusal | undefined {
   const fits = !files.following || driver.read((store) => store.canHold({ ...files, isInline: true }));

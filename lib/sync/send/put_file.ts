@@ -104,13 +104,15 @@ export interface PutFileOptions {
   readonly stages?: boolean;
   /** See `PutOptions.following`. */
   readonly following?: number;
+  /** See `PutOptions.spare`. */
+  readonly spare?: true;
   readonly tags?: BucketTags | undefined;
 }
 
 async function putSource(
   client: RingClient,
   step: Upload & { readonly source: UploadSource },
-  { remote, progress, stages = false, following, tags }: PutFileOptions,
+  { remote, progress, stages = false, following, spare, tags }: PutFileOptions,
 ): Promise<FileAnswer> {
   const { name, path, expected, mirrored, source: { size, modified, body: bytes, read } } = step;
   let sha256 = expected?.sha256;
@@ -125,7 +127,7 @@ async function putSource(
     size,
     ...optional("modified", modified),
     ...(mirrored && { mirrored: true }),
-    ...(stages ? { beside: true, ...optional("following", following || undefined) } : {
+    ...(stages ? { beside: true, ...optional("following", following || undefined), ...optional("spare", spare) } : {
       ...optional("replaces", step.replaces),
       ...optional("readers", step.readers),
       ...optional("source", step.renamedFrom),

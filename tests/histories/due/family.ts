@@ -203,9 +203,11 @@ export class Family implements Disposable {
       model.write(mirrored + leaf, { text, copy: "stored" });
       this.#deletion = undefined;
     }
+    const texts = model.filesAt(mirrored).map(([, { text }]) => text);
+    const onDisk = new Set(texts.filter((text) => this.#options.rented.store.hasBody(sha256Of(text))));
     const text = await this.#runMirror(at);
     this.#checkWrites(before, "dueMirrors");
-    if (model.isAlone) this.#checkMissingOfLaptop();
+    if (model.isAlone) this.#checkMissingOfLaptop(onDisk);
     const isEqual = /equal with the ring$/m.test(text);
     for (const name of this.#differencesOfLaptop()) {
       const file = model.files.get(name);
@@ -345,14 +347,21 @@ export class Family implements Disposable {
     return text;
   }
 
-  /** The rented server has to store each missing file of the laptop that fits, with the record that it had at home. */
-  #checkMissingOfLaptop(): void {
+  /**
+   * The rented server has to store each missing file of the laptop that fits beside its reserve, with the record that it
+   * had at home. `onDisk` has the texts that it had before.
+   */
+  #checkMissingOfLaptop(onDisk: ReadonlySet<string>): void {
     const [model, local] = [this.#model, this.#filesOfLaptop()];
     const held = model.filesAt(mirrored).filter(([name, { text, copy }]) => copy === "due" && local.get(name) === text);
     for (const [name, { text }] of held) {
+      const stored = this.#options.rented.store.look(name);
+      if (this.#has("reserve") && !onDisk.has(text)) {
+        if (this.#isNewest(name, stored)) this.found.push(["dueMirrors", `the missing ${name} has taken the reserve`]);
+        continue;
+      }
       model.noteMayHave(text);
       if (this.#has("disk")) continue;
-      const stored = this.#options.rented.store.look(name);
       if (!this.#isNewest(name, stored)) this.found.push(["dueMirrors", `the laptop has ${name}, which stays missing`]);
       else if (stored?.stamp === this.#recordsAtStop.get(name)?.stamp) model.write(name, { text, copy: "stored" });
       else this.found.push(["dueMirrors", `the laptop has uploaded the missing ${name} as an edit`]);

@@ -75,6 +75,13 @@ export const dueFileBugs: readonly PlantedBug[] = [
     replace: "",
   },
   {
+    name: "a mirror's missing files take the reserve",
+    rule: "dueMirrors",
+    file: "lib/sync/mirror/act/missing_uploads.ts",
+    find: ", spare: true",
+    replace: "",
+  },
+  {
     name: "a mirror uploads a missing file as an edit",
     rule: "dueMirrors",
     file: "lib/sync/mirror/act/missing_uploads.ts",

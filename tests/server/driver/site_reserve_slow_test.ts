@@ -1,5 +1,5 @@
 /** The reserve of the site is open to uploads at that server, and to the files of a server that leaves. */
-import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { SmallDisk } from "../../storage/small_disk.ts";
@@ -58,6 +58,31 @@ testAsOwner("a mirror at the server itself uses the reserve, and the status says
   owner.address = first.address;
   await untilStatusSays(owner, /reserve for deploys of the site has 2\d\d kB of 500 kB left/);
 }, options);
+
+for (const limit of ["disk", "quota"]) {
+  testAsOwner(`a mirror's uploads of missing files leave the reserve of a ${limit} free`, async (owner) => {
+    const rented = await withRented(owner, limit === "quota" ? { bytesMax: 800_000 } : {});
+    using disk = limit === "disk"
+      ? new SmallDisk(owner.path("second"), { freeBytes: 510_000, isReported: true })
+      : undefined;
+    if (disk === undefined) await fill(owner, { "Other/film": "film".padEnd(140_000) });
+    owner.save(photos("Album", 8));
+    await owner.mirrorOnce("~/Album --private");
+    await untilStatusSays(owner, /keeps 500 kB in reserve/);
+    await eventually(() => (disk?.freeBytes ?? Infinity) >= 500_000, { what: "a free reserve" });
+    await owner.ring.server().stop();
+    owner.address = rented.address;
+    assertMatch(await owner.mirrorOnce("~/Album --private"), /reserve for the site[^]*except for 8 that are missing/);
+    // Now two of the photos fit, and all are sent at the same time.
+    if (disk !== undefined) disk.freeBytes = 650_000;
+    else assertEquals((await owner.run("purge Other/film --yes")).exitCode, 0);
+    await using mirror = await owner.mirror("~/Album --private");
+    await mirror.says(/except for 6 that are missing/);
+    assert((disk?.freeBytes ?? Infinity) >= 500_000);
+    owner.save({ "site/film.mp4": "film".padEnd(450_000) });
+    assertEquals((await owner.run("sync ~/site/ --yes")).exitCode, 0);
+  }, options);
+}
 
 testAsOwner("a replacement uses its reserve for the files of a server that leaves", async (owner) => {
   const rented = await withRented(owner, { bytesMax: 700_000 });

@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { cpSync } from "node:fs";
 import { testWithoutSite } from "../../cli/owner.ts";
-import { manyTexts, PlayedMirrors } from "./played_mirrors.ts";
+import { PlayedMirrors } from "./played_mirrors.ts";
 
 testWithoutSite("an incomplete copy of a folder gets the missing files", async (owner) => {
   owner.save({ "a/1.txt": "1", "a/cut.txt": "whole", "a/photos/1.jpg": "2", "a/tax/a.txt": "3" });

@@ -115,6 +115,7 @@ for (const client of ["the secret", "a key"]) {
     const readStamp = () => owner.context().ask(async (one) => (await one.list("Notes/plan.txt").next()).value?.stamp);
     await makeDue(owner, { "Notes/plan.txt": "Tuesday" }, () => owner.mirrorOnce(line));
     const stamp = await readStamp();
+    assertEquals((await owner.run("delete filler")).exitCode, 0);
     if (client === "a key") owner.logIn(await owner.addKey({ name: "ada", read: [], write: ["Notes/"] }));
     await using second = await owner.mirror("~/Second --to Notes/ --private");
     assertMatch(second.output, /except for 1 that is missing/);

@@ -3,6 +3,8 @@
  *
  * Only the content is sent, to the staging area. The server then stores the record that it knows, with its old stamp. A
  * new record would look like an edit to other mirrors, and replace the later changes that only the absent server has.
+ *
+ * The absent server has these files, so they are spare copies: they leave the reserve for the site free.
  */
 import type { RingClient } from "../../../client/client.ts";
 import { NoSpaceError } from "../../../client/ring_error.ts";
@@ -102,7 +104,7 @@ export class MissingUploads {
       files.map((file) => [uploadOf(file.name, { ...this.#parts, content: file.content }), file]),
     );
     const act = (client: RingClient, step: Upload): Promise<Result> =>
-      putFile(client, step, { remote, progress: noProgress, stages: true }).then(
+      putFile(client, step, { remote, progress: noProgress, stages: true, spare: true }).then(
         (answer) => ({ type: "done", step, answer }),
         (error) => ({ type: "failed", step, error }),
       );
