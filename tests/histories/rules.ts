@@ -378,6 +378,9 @@ export const rules = {
   /** A mirror says that it is equal with the ring only when that is true. */
   equal: ({ mirrors }: Evidence) => mirrors?.unequal ?? [],
 
+  /** What only its owner can read stays so on every machine, until a `chmod` opens it (`mirrors/closed_file.ts`). */
+  modes: ({ mirrors }: Evidence) => mirrors?.wrongModes ?? [],
+
   /** No answer has status 500, no command ends with an internal error, and no server stops by itself. */
   crash: ({ crashes, mirrors }: Evidence) => [...crashes, ...mirrors?.crashes ?? []],
 } satisfies Record<string, (evidence: Evidence) => Iterable<string>>;

@@ -31,22 +31,19 @@ export const closedFile: MachineKind<ClosedFile> = {
   }),
   plan(step, scene) {
     const { id, on, contents: [first = "", later = "", last = ""], isInFolder, isLate, isReplaced, end } = step;
-    const { actor, machines, machine, ring } = scene;
+    const { machines, machine, ring } = scene;
     const name = isInFolder ? `diary${id}/may.txt` : `key${id}.txt`;
-    const chmod = (modes: { readonly folder: number; readonly file: number }) => {
-      const [path, mode] = isInFolder ? [`diary${id}`, modes.folder] : [name, modes.file];
-      actor.say(`chmod ${mode.toString(8)} ${on}/${path}`);
-      machines.change(machine, { act: ({ root }) => Deno.chmodSync(`${root}/${path}`, mode), events: undefined });
-    };
+    const chmod = ({ folder, file }: { readonly folder: number; readonly file: number }) =>
+      machines.chmod(machine, isInFolder ? { name: `diary${id}`, mode: folder } : { name, mode: file });
     const check = async (readers: readonly Machine[], { isMeantClosed }: { readonly isMeantClosed: boolean }) => {
       const { status } = await ring.at(0).get(visitors.stranger, encodePath(machines.prefix + name));
       for (const { folder, name: reader } of readers.filter(({ folder }) => folder.typeOf(name) === "file")) {
         const isClosed = ((Deno.statSync(`${folder.root}/${name}`).mode ?? 0) & 0o044) === 0;
-        if (isClosed && status === 200) machines.noteUnequal(`${reader} has closed the published file ${name}`);
-        if (isClosed && !isMeantClosed) machines.noteUnequal(`${reader} has not opened ${name}`);
+        if (isClosed && status === 200) machines.noteWrongMode(`${reader} has closed the published file ${name}`);
+        if (isClosed && !isMeantClosed) machines.noteWrongMode(`${reader} has not opened ${name}`);
         // In other mirrors, a password may protect a published file.
         if (!isClosed && isMeantClosed && status !== 200 && scene.setup.mirrors === "private") {
-          machines.noteUnequal(`other users of ${reader} can read ${name}`);
+          machines.noteWrongMode(`other users of ${reader} can read ${name}`);
         }
       }
     };

@@ -14,6 +14,7 @@
  * (`watched_disk.ts`).
  */
 import { existsSync } from "node:fs";
+import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts";
 import { isInternalFile } from "../../../lib/protocol/records/name.ts";
 import { isMirrorCommand, originOf } from "../../../lib/protocol/records/origin.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
@@ -47,6 +48,7 @@ const roundsMax = 12;
 export interface MirrorFindings {
   readonly lost: readonly string[];
   readonly unequal: readonly string[];
+  readonly wrongModes: readonly string[];
   readonly crashes: readonly string[];
 }
 
@@ -88,6 +90,7 @@ export class Machines implements MirroredRing, AsyncDisposable {
   readonly #withoutPast = new Set<string>();
   readonly #lost: string[] = [];
   readonly #unequal: string[] = [];
+  readonly #wrongModes: string[] = [];
   readonly #crashes: string[] = [];
 
   constructor(
@@ -215,6 +218,17 @@ export class Machines implements MirroredRing, AsyncDisposable {
     this.#unequal.push(text);
   }
 
+  /** Notes that other users of a machine can read a closed file, or cannot read an open one. */
+  noteWrongMode(text: string): void {
+    this.#wrongModes.push(text);
+  }
+
+  /** Lets a person change the mode of a file or a folder. */
+  chmod(machine: Machine, { name, mode }: { readonly name: string; readonly mode: number }): void {
+    this.#transcript.push(`chmod ${mode.toString(8)} ${machine.name}/${name}`);
+    this.change(machine, { act: ({ root }) => Deno.chmodSync(`${root}/${name}`, mode), events: undefined });
+  }
+
   async start(machine: Machine): Promise<void> {
     this.#transcript.push(`ring mirror ${machine.name} ${this.flags.join(" ")} &`);
     await machine.start(this.all.indexOf(machine));
@@ -230,7 +244,10 @@ export class Machines implements MirroredRing, AsyncDisposable {
       const changed = [...files.keys(), ...this.files.keys()].filter((name) =>
         files.get(name)?.stamp !== this.files.get(name)?.stamp
       );
-      for (const name of machine.isUntouched ? changed : []) {
+      // A mirror that is not private sends its conflict copies when it notices that their folder has become private.
+      const isLateCopy = (name: string) =>
+        this.hasHadPrivate && !this.flags.includes("--private") && isConflictCopy(name) && !this.files.has(name);
+      for (const name of machine.isUntouched ? changed.filter((name) => !isLateCopy(name)) : []) {
         this.#lost.push(`${machine.name} has changed ${name} in the ring, and its person has not`);
       }
       const hasChanged = this.emptyFolders.follow({ isByMirror: true }) || changed.length > 0;
@@ -340,7 +357,8 @@ export class Machines implements MirroredRing, AsyncDisposable {
     }
     const lost = [...missing].map(([content, place]) => `${content}, which was saved as ${place}, is no file any more`);
     lost.push(...this.#lost.splice(0), ...this.#lastActions.takenBack());
-    return { lost, unequal: this.#unequal.splice(0), crashes: this.#crashes.splice(0) };
+    const [unequal, wrongModes] = [this.#unequal.splice(0), this.#wrongModes.splice(0)];
+    return { lost, unequal, wrongModes, crashes: this.#crashes.splice(0) };
   }
 
   /** Adds the output of a mirror to the transcript, and checks it. */

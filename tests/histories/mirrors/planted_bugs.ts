@@ -372,17 +372,24 @@ export const mirrorBugs: readonly PlantedBug[] = [
   },
   {
     name: "an edit on a phone opens a file that only its owner could read",
-    rule: "equal",
+    rule: "modes",
     file: "lib/files/access/owner_marks.ts",
     find: "recordOfName(backend, inheritedFrom(line, backend.look(line.name)))",
     replace: "undefined",
   },
   {
     name: "a mirror closes a published file that only its owner could read",
-    rule: "equal",
+    rule: "modes",
     file: "lib/sync/folder/owner_only.ts",
     find: ".difference(new Set(published))",
     replace: "",
+  },
+  {
+    name: "a save by renaming opens a file on the other machines",
+    rule: "modes",
+    file: "lib/sync/mirror/notice/local_tree.ts",
+    find: "isForAll && before === inode",
+    replace: "isForAll && before",
   },
   {
     name: "a mirror downloads a file that does not fit",
