@@ -3,16 +3,13 @@ import type { DatabaseSync } from "node:sqlite";
 
 /** Converts a state whose missing tables have been created. Changes nothing in a state of today. */
 export function convertMirrorState(database: DatabaseSync): void {
-  const columns = new Set(database.prepare("PRAGMA table_info(files)").all().map(({ name }) => name));
   // The first mirrors did not know which files are executable, or were put from this folder.
-  if (!columns.has("own")) {
+  if (database.prepare("PRAGMA table_info(files)").all().every(({ name }) => name !== "own")) {
     database.exec(`
       BEGIN;
       ALTER TABLE files ADD executable INTEGER DEFAULT 0; ALTER TABLE files ADD own INTEGER DEFAULT 0;
       COMMIT;`);
   }
-  // Up to 2.0.0, mirrors did not record which files are closed. The first scan notes that, and changes nothing else.
-  if (!columns.has("closed_inode")) database.exec("ALTER TABLE files ADD closed_inode TEXT");
   // The private folders were in an object, by their inodes.
   database.exec(`
     UPDATE facts SET value = (SELECT json_group_array(folder.value) FROM json_each(facts.value) AS folder)

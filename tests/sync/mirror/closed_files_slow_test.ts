@@ -189,7 +189,7 @@ testAsOwner("a state of 2.0.0 changes no mode and causes no write, but the next 
   for (const machine of [mirrors.a, mirrors.b]) {
     await machine.stop();
     using state = new DatabaseSync(`${machine.folder.root}/.ring/mirror.db`);
-    state.exec("ALTER TABLE files DROP closed_inode");
+    state.exec("DROP TABLE modes");
   }
   const modes = { "a/older": "600", "a/diary": "700", "b/film": "644" };
   chmod(owner, modes);
