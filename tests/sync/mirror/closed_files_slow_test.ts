@@ -260,6 +260,16 @@ testAsOwner("the conflict copy of a marked file is closed on all machines", asyn
   assertModes(owner, { [`a/${copy}`]: "600", [`b/${copy}`]: "600", "a/plan": "600", "b/plan": "600" });
 });
 
+testAsOwner("the conflict copy of an open copy of a closed file is closed", async (owner) => {
+  await using mirrors = await mirrorsWith(owner, { "a/plan": "600" });
+  saveByRenaming(owner, "b/plan", "loses");
+  Deno.utimeSync(owner.path("b/plan"), 1000, 1000);
+  owner.save({ "a/plan": "wins" });
+  await mirrors.pass(20_000);
+  const copy = [...Deno.readDirSync(owner.path("b"))].find(({ name }) => name.includes("conflict"))?.name;
+  assertModes(owner, { [`a/${copy}`]: "600", [`b/${copy}`]: "600", "b/plan": "600" });
+});
+
 testAsOwner("a marked file that the copy of a mirrored folder lacks is closed again", async (owner) => {
   await using mirrors = await PlayedMirrors.start(owner, privateMirror);
   save(owner, { "a/key": "600", "a/film": "644" });
