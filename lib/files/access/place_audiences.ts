@@ -16,7 +16,7 @@ import { SiteRules } from "./site_rules.ts";
 const placesLengthMax = 200_000;
 
 /**
- * The audience of a place, and of those in it that differ. `undefined` if this server cannot find them now, if there
+ * The audience of a place, and of those in it that differ or are files with a link. `undefined` if this server cannot find them now, if there
  * are too many, or if the client's key does not cover the place.
  */
 export async function findAudiences(
@@ -29,8 +29,11 @@ export async function findAudiences(
   const found = await unlessUnlisted(findVisitors(backend, top).then((places) => addGuests(backend, { top, places })));
   if (found === undefined) return undefined;
   const audienceOf = audienceRule(found);
+  // A link to one file hides nothing, unlike one to its folder.
+  const isSharedFile = (place: string) => !place.endsWith("/") && audienceOf(place) === "guests";
   const inner = [...new Set(found.map(({ place }) => place))].filter((place) =>
-    place !== top && isWithin(place, top) && audienceOf(place) !== audienceOf(folderAbove(place))
+    place !== top && isWithin(place, top) &&
+    (audienceOf(place) !== audienceOf(folderAbove(place)) || isSharedFile(place))
   );
   if (inner.length >= pageRecordsMax || inner.join().length > placesLengthMax) return undefined;
   return [top, ...inner].map((place) => ({ place, audience: audienceOf(place) }));

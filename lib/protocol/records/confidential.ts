@@ -3,6 +3,9 @@ import { decodeText } from "../../runtime/text.ts";
 import { keyNameIn } from "../internal_files/access_key.ts";
 import { Secret } from "../wire/secret.ts";
 
+/** The largest file in which a link to a folder looks for a private key, in bytes. */
+export const keyBytesMax = 16 * 1024;
+
 /** How many bytes are enough to recognize a binary file: text has no NUL. */
 const headBytes = 1024;
 

@@ -5,8 +5,10 @@ import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { redirectsName } from "../../files/site/redirects.ts";
 import { type Audience, audienceRule, type PlaceAudience } from "../../protocol/audiences.ts";
+import { confidentialIn, keyBytesMax } from "../../protocol/records/confidential.ts";
 import { type ExclusionReason, exclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
 import {
+  folderAbove,
   foldersAbove,
   headersName,
   isHeadersFile,
@@ -196,7 +198,8 @@ interface Published {
  * them already, and those behind links.
  *
  * Where visitors or guests can read them, files in folders that do not belong on the web are left out. A file that is
- * itself among `paths` is included, unless it is confidential: there, that needs `all`.
+ * itself among `paths` is included, unless it is confidential: there, that needs `all`. Guests cannot read a private key
+ * that their link hides.
  *
  * @throws {ArgumentError} if two files would get the same name, if `name` is given for a folder, or if there are too
  * many.
@@ -310,10 +313,20 @@ export async function assertNoSecret(
 ): Promise<void> {
   const hasName = parts.some((part) => exclusionReason(part) === "confidential");
   if (!hasName && confidential === undefined) return;
-  const isClosed = audienceRule(await destination.findAudiences(name))(name) === "nobody";
+  const audience = audienceRule(await destination.findAudiences(name))(name);
+  // Only the audiences of the folder show whether the link is one to this file.
+  const isClosed = audience === "nobody" ||
+    (audience === "guests" && linksHide({ name, bytes }, await destination.findAudiences(folderAbove(name))));
   if (isClosed && !hasRingSecret(bytes, access)) return;
   const danger = hasName ? "files with this name often contain passwords" : `it contains ${confidential}`;
   throw cannotPut(path, isClosed ? reasonText("ringSecret") : `${danger}; ${allHint}`);
+}
+
+/** Whether the links to a file with guests hide its content: those to a folder hide a small file with a private key. */
+function linksHide({ name, bytes }: { name: string; bytes: Uint8Array }, audiences: readonly PlaceAudience[]): boolean {
+  const isInFolder = audienceRule(audiences)(name) === "guests" &&
+    audiences.every(({ place }) => place !== name.normalize());
+  return isInFolder && bytes.length <= keyBytesMax && confidentialIn(bytes, name) !== undefined;
 }
 
 /** The name that `cp -r` and rsync keep of a folder: `photos/` for `photos`, none for `photos/` and `.`. */
@@ -345,6 +358,7 @@ async function addPath(
       prefix,
       scope: search.all ? "all" : "site",
       isClosed: (name) => search.audienceOf(name) === "nobody",
+      linksHide: (name, bytes) => search.audienceOf(name) === "guests" && linksHide({ name, bytes }, search.audiences),
       hasRepositories: search.hasRepositories,
     });
     if (!search.all) search.audiences.push(...await search.destination.findAudiences(prefix));

@@ -50,6 +50,8 @@ export interface SelectionOptions extends RingAccess {
   readonly scope: Scope;
   /** Whether no visitor or guest can read a name. By default, they can read all. */
   readonly isClosed?: ((name: string) => boolean) | undefined;
+  /** Whether only guests can read a name, and their links hide this content. */
+  readonly linksHide?: (name: string, bytes: Uint8Array) => boolean;
   /** Whether a `_headers` with passwords is left out at a closed name, as they would open its folder. */
   readonly refusesPasswords?: (name: string) => boolean;
   /** Whether closed names get the files of version control, too. */
@@ -147,7 +149,8 @@ export class Selection {
     name: string,
     { confidential, bytes = new Uint8Array() }: ReturnType<typeof readConfidential>,
   ): ExclusionReason | undefined {
-    if (!this.#isPrivate(name)) return confidential === undefined || this.isWanted(name) ? undefined : "key";
+    const isPrivate = this.#isPrivate(name) || (confidential !== undefined && this.#options.linksHide?.(name, bytes));
+    if (!isPrivate) return confidential === undefined || this.isWanted(name) ? undefined : "key";
     if (hasRingSecret(bytes, this.#options)) return "ringSecret";
     // A person's files may include a web site: the passwords in its `_headers` would open that folder.
     const isRule = isHeadersFile(name) && !this.isWanted(name) && this.#options.refusesPasswords?.(name);

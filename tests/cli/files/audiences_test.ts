@@ -9,8 +9,8 @@ const passwords = "/*\n  Basic-Auth: ada:long-enough-password\n";
 /** The files that every folder gets, those that only a closed one gets, and those that none gets. */
 const plain = ["letter.txt"];
 const hidden = [".env", ".obsidian/app.json", "drafts~/a.txt", "id_rsa", "node_modules/a/a.js", "pass.kdbx"];
-/** The part of `hidden` that links omit by its names. */
-const omitted = [".env", ".obsidian/app.json", "pass.kdbx"];
+/** The part of `hidden` that links omit. */
+const omitted = [".env", ".obsidian/app.json", "id_rsa", "pass.kdbx"];
 const repository = [".git/HEAD"];
 const litter = [".DS_Store", "letter.txt~"];
 
@@ -67,10 +67,31 @@ testAsOwner(
     const { exitCode, output } = await owner.run("put ~/Album");
     assertEquals(exitCode, 1);
     assertStringIncludes(output, 'as the guests of a share link would read them: "Album/drafts~/"');
-    assertEquals((await owner.run("put ~/Album/id_rsa --to Album/")).exitCode, 1);
-    await assertStored(owner, "Album/", [".picasa.ini", "a.jpg"]);
+    await assertStored(owner, "Album/", [".picasa.ini", "a.jpg", "id_rsa"]);
   },
 );
+
+testAsOwner("a private key is stored in a shared folder only where the link hides it", async (owner) => {
+  owner.save({ "p/key": privateKey, "big/key": privateKey.padEnd(17_000), "own/key": `${owner.secret?.reveal()}\n` });
+  owner.save({ "manual/key": `Here it is:\n${privateKey}`, "note": "n" });
+  await owner.run("put ~/note --as Album/single/key");
+  const guest = await owner.addKey({ name: "guest", isLink: true, read: ["Album/"], write: [] });
+  await owner.addKey({ name: "one", isLink: true, read: [], write: [], files: ["Album/single/key"] });
+  const stored = ["put ~/p/key --to Album/a/", "put ~/p/ --to Album/b/", "sync ~/p --to Album/c/"];
+  const refused = [
+    ...["big/key", "big/", "own/key", "own/"].map((path) => `put ~/${path} --to Album/d/`),
+    ...["p/key", "p/"].flatMap((path) => [`put ~/${path} --to Album/single/`, `put ~/${path} --to www/`]),
+    "put ~/manual/key --as Album/key.html",
+  ];
+  for (const line of [...stored, ...refused]) {
+    const exitCode = await owner.run(line).then(({ exitCode }) => exitCode, () => 1);
+    assertEquals([line, exitCode], [line, stored.includes(line) ? 0 : 1]);
+  }
+  await assertStored(owner, "", ["a", "b", "c", "single"].map((folder) => `Album/${folder}/key`));
+  const get = (folder: string) =>
+    owner.send({ method: "GET", target: `/Album/${folder}/key`, headers: { Authorization: `Bearer ${guest}` } });
+  assertEquals(await Promise.all(["a", "b", "c", "single"].map(get)), [403, 403, 403, 200]);
+});
 
 testAsOwner("a key is no guest, and learns whether its folder has guests", async (owner) => {
   saveProject(owner, "p/");

@@ -68,8 +68,10 @@ async function* play(
   const stored = await findStored(server, folder);
   if (readers !== "visitors") yield* findShared(owner, { ring, folder });
   if (readers !== "nobody") {
-    const unwanted = readers === "guests" ? ["id_rsa", "node_modules/a.js"] : [...secrets, repository];
+    const unwanted = readers === "guests" ? ["node_modules/a.js"] : [...secrets, repository];
     for (const path of unwanted) if (stored.includes(path)) yield `${folder} gets ${path}, although it has ${readers}`;
+    const lacks = readers === "guests" ? secrets.filter((path) => paths.includes(path) && !stored.includes(path)) : [];
+    for (const path of lacks) yield `${command} leaves out ${path}, which the link hides anyway`;
     if (isOk && command === "put" && readers === "guests") yield "put succeeds, although it has left out files";
     return;
   }
