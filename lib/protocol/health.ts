@@ -40,6 +40,7 @@ export const problemKinds = [
   "copies",
   "apart",
   "rebuilt",
+  "flags",
   "certificate",
   "domain",
   "authority",

@@ -30,6 +30,7 @@ const ofServer: Readonly<Record<string, (server: Holding) => string>> = {
   room: ({ name }) => `${name} has free disk space again`,
   clock: ({ name }) => `The clock of ${name} agrees with the others again`,
   apart: ({ name }) => `${name} reaches the other servers again`,
+  flags: ({ name }) => `${name} has its flags again`,
   domain: ({ name }) => `${name} now serves the domains of the other servers, too`,
   port: ({ name }) => `${name} has its usual port again`,
   webhook: ({ name }) => `The webhook of ${name} accepts messages again`,

@@ -69,7 +69,7 @@ export const yearMs = 365 * 86_400_000;
 /** The lasting flags of these options. A bare start has only those that the server in its folder remembers. */
 function withLasting(
   { notify, keepVersionsMs, ...options }: ServerOptions,
-  { isBare }: { isBare: boolean },
+  { isBare, extraFlags }: Pick<Server, "isBare" | "extraFlags">,
 ): ServerOptions {
   const folder = options.dataDirectory?.(0);
   if (folder === undefined || keepVersionsMs === undefined) return { ...options, ...optional("notify", notify) };
@@ -77,12 +77,15 @@ function withLasting(
     ? []
     : [`--keep-versions=${keepVersionsMs / 1000}s`, ...notify ? [`--notify=${notify.url}`] : []];
   const variables = () => undefined;
-  const given = parseFlags(["--data", folder, ...words], serverFlags, variables);
+  const given = parseFlags(["--data", folder, ...words, ...extraFlags], serverFlags, variables);
   const { options: read, lastingFlags } = readWithRemembered(given, { variables, isComplete: false });
   return {
     ...options,
     ...optional("notify", read.notify),
     ...optional("keepVersionsMs", read.keepVersionsMs),
+    ...optional("keepAtLeastMs", read.keepAtLeastMs),
+    ...optional("hasDamagedFlags", read.hasDamagedFlags),
+    ...(read.web?.isAppendOnly && { web: { ...options.web, isAppendOnly: true } }),
     lastingFlags,
   };
 }
@@ -99,6 +102,8 @@ export class Server {
   owner: Person;
   /** Whether its starts leave out the lasting flags. */
   isBare = false;
+  /** Further flags for its starts in a history with troubles. */
+  extraFlags: readonly string[] = [];
   /** Whether it has never had `--notify`. */
   lacksNotify = false;
   /** Whether it was started with `--private` since this was last reset. */

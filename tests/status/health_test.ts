@@ -55,6 +55,12 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
     "The database of b:4043 was damaged, and was rebuilt from what was left",
     2,
   ],
+  [
+    { condition: { since, assumedFlags: ["append-only", "keep-versions"] } },
+    "flags",
+    "b:4043 is append-only, and keeps more older versions than it may need to, as its flags.json was damaged",
+    2,
+  ],
   [{ condition: { since, certificate: { hosts: "a.org" } } }, "certificate", "There is no certificate for a.org", 2],
   [
     { condition: { since, certificate: { hosts: "a.org", until: now - 1.5 * dayMs } } },

@@ -29,7 +29,7 @@ const conditions: readonly Partial<Condition>[] = [
   { lost: { since: 0, lastAt: 0, count: 1, names: ["a"] } },
   { unserved: { count: 1, names: ["a"] }, hasUnsavedRecords: true },
   { failingMounts: { since: 0, count: 1, names: ["a/"] } },
-  { clock: { seconds: 90, side: "behind" }, minCopies: 3, rebuiltAt: 0 },
+  { clock: { seconds: 90, side: "behind" }, minCopies: 3, rebuiltAt: 0, assumedFlags: ["append-only"] },
   { certificate: { hosts: "a.org" } },
   { certificate: { hosts: "a.org", failure: "No route" } },
   { certificate: { hosts: "a.org", until: 0, failure: "Refused", cause: "authority" } },

@@ -3,19 +3,31 @@
  *
  * A new value or `--no-NAME` ends one. So does the end of a flag that it needs, and a flag that excludes it, as
  * `--tls-cert` excludes `--domain`. `--no-http` only suspends flags, as the next start may serve HTTP again.
+ *
+ * If the saved flags are damaged, the server **assumes** those whose end could lose data. They last and end like others.
  */
 import { printable } from "../../protocol/records/name.ts";
-import { ignoring } from "../../runtime/errors.ts";
 import { type LastingFlag, ServerError } from "../../server/options.ts";
-import { describeFlags, readLastingFlags } from "../../server/start/lasting_flags.ts";
+import { damagedFlagsError, describeFlags, readLastingFlags } from "../../server/start/lasting_flags.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { UsageError } from "../errors.ts";
-import { type Flag, flagsOf, type GivenFlags, oppositeOf } from "../flags/parse_flags.ts";
+import { type Flag, flagsOf, type GivenFlags, oppositeOf, parseFlags } from "../flags/parse_flags.ts";
 import type { Variables } from "../flags/variables.ts";
 import { followAddress } from "./address_domains.ts";
-import { domainNameIn, lastingRows, readServerFlags, type ServeCommand, serverFlags } from "./server_flags.ts";
+import {
+  domainNameIn,
+  keepVersionsDaysMax,
+  lastingRows,
+  readServerFlags,
+  type ServeCommand,
+  serverFlags,
+} from "./server_flags.ts";
 import { readSettings } from "./server_folder.ts";
 import { findHome } from "./server_home.ts";
+
+const assumedRetention: readonly LastingFlag[] = ["keep-versions", "keep-at-least"]
+  .map((name) => ({ name, texts: [`${keepVersionsDaysMax}d`], isAssumed: true }));
+const assumedAppendOnly: LastingFlag = { name: "append-only", texts: [], isAssumed: true };
 
 /** A command, and the flags that it has from the last start. */
 export interface RememberingCommand extends ServeCommand {
@@ -29,7 +41,7 @@ export interface RememberingCommand extends ServeCommand {
  * only a long retention.
  *
  * @throws {UsageError} if the flags are not valid.
- * @throws {ServerError} if the flags of the last start cannot be read.
+ * @throws {ServerError} if the flags of the last start cannot be read, and the command has none of its own.
  */
 export function readWithRemembered(
   given: GivenFlags,
@@ -37,7 +49,7 @@ export function readWithRemembered(
 ): RememberingCommand {
   const bare = readServerFlags(given.without(lastingRows.map(({ name }) => name)), variables);
   const { folder } = findHome(bare) ?? {};
-  const recorded = folder === undefined ? [] : readRecorded(folder, { isComplete });
+  const { recorded = [], ...damage } = folder === undefined ? {} : readRecorded(folder, { given, isComplete });
   const kept = folder === undefined ? [] : findKept(given, { folder, command: bare, recorded });
   const [former = [], present] = [recorded.find(({ name }) => name === "domain"), given.value("domain")]
     .map((flag) => flag?.texts.map(domainNameIn));
@@ -46,7 +58,8 @@ export function readWithRemembered(
   try {
     const command = readServerFlags(given.withRemembered(remembered), variables);
     const own = command.lastingFlags.filter(({ name }) => given.has(name));
-    return { ...command, lastingFlags: [...own, ...kept], remembered, droppedDomains };
+    const options = { ...command.options, ...damage };
+    return { ...command, options, lastingFlags: [...own, ...kept], remembered, droppedDomains };
   } catch (error) {
     throw explainRemembered(error, remembered);
   }
@@ -67,14 +80,37 @@ function findKept(
   const has = (name: string) =>
     given.has(name) || left.some((flag) => flag.name === name) || (name === "tls-cert" && hasSavedCertificate);
   const isUsable = (row: Flag | undefined) => row?.isLasting && (row.needs?.some(has) ?? true);
-  return left.filter(({ name }) => isUsable(rowOf(name))).map((flag) =>
-    flag.name === "domain" ? { ...flag, texts: followAddress(flag.texts, { before, after }) } : flag
-  );
+  return left.filter(({ name }) => isUsable(rowOf(name))).map((flag) => {
+    if (flag.name === "domain") return { ...flag, texts: followAddress(flag.texts, { before, after }) };
+    // It cannot have been longer than that flag.
+    const longest = flag.isAssumed && flag.name === "keep-at-least" ? given.value("keep-versions") : undefined;
+    return longest === undefined ? flag : { ...flag, texts: longest.texts };
+  });
 }
 
-function readRecorded(folder: string, { isComplete }: { readonly isComplete: boolean }): readonly LastingFlag[] {
-  if (!isComplete) return readLastingFlags(folder);
-  return ignoring([ServerError], () => readLastingFlags(folder, { onlyRetention: true })) ?? [];
+/** The flags of the last start; if they are damaged, those that the server assumes. */
+function readRecorded(
+  folder: string,
+  { given, isComplete }: { readonly given: GivenFlags; readonly isComplete: boolean },
+): { readonly recorded: readonly LastingFlag[]; readonly hasDamagedFlags?: true } {
+  try {
+    return { recorded: readValid(folder, { onlyRetention: isComplete }) };
+  } catch (error) {
+    const hasFlags = given.has("ip") || lastingRows.some(({ name }) => given.has(name) || given.ends(name));
+    if (!(error instanceof ServerError) || !(isComplete || hasFlags)) throw error;
+    return { recorded: [...isComplete ? [] : [assumedAppendOnly], ...assumedRetention], hasDamagedFlags: true };
+  }
+}
+
+/** As {@linkcode readLastingFlags}, but a value that no start can have had is damage, too. */
+function readValid(folder: string, options: { readonly onlyRetention: boolean }): readonly LastingFlag[] {
+  const flags = readLastingFlags(folder, options);
+  try {
+    parseFlags([], serverFlags, () => undefined).withRemembered(flags).options(lastingRows);
+    return flags;
+  } catch (cause) {
+    throw cause instanceof UsageError ? damagedFlagsError(folder, cause) : cause;
+  }
 }
 
 /** Whether the flag `other` is given, and cannot go with the flag `name`. */

@@ -2,10 +2,10 @@
  * The lasting flags of a server: those that it uses again at its next start (`lib/cli/server/remembered_flags.ts`).
  *
  * It saves them in `flags.json` of its data directory once it is in its ring, so a start that fails changes nothing.
- * Only its user can read that file, which may have the URL of the webhook.
+ * Only its user can read that file, which may have the URL of the webhook. A damaged one stays beside the new one.
  */
 import { existsSync } from "node:fs";
-import { listOf, objectOf, readCount, readDate, readLabel, textUpTo } from "../../protocol/field.ts";
+import { listOf, objectOf, readCount, readDate, readLabel, readTrue, textUpTo } from "../../protocol/field.ts";
 import { flagsMax } from "../../protocol/health.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
@@ -23,6 +23,7 @@ const textBytesMax = 128 * 1024;
 
 const readFlag = objectOf({ name: readLabel, texts: listOf(textUpTo(textBytesMax), textsMax) }, {
   missingSince: readDate,
+  isAssumed: readTrue,
 });
 const readFile = objectOf({ flags: listOf(readFlag, flagsMax) }, {
   keepVersionsMs: readCount,
@@ -54,17 +55,22 @@ export function readLastingFlags(folder: string, { onlyRetention = false } = {})
     return flags.filter(({ name, missingSince }) =>
       (missingSince === undefined && !onlyRetention) || (name === "keep-versions" && keepVersionsMs > keepMsDefault) ||
       (name === "keep-at-least" && keepAtLeastMs > 0)
-    ).map(({ name, texts }) => ({ name, texts }));
+    ).map(({ missingSince: _, ...flag }) => flag);
   } catch (cause) {
     if (![SyntaxError, ProtocolError, Deno.errors.PermissionDenied].some((kind) => cause instanceof kind)) throw cause;
-    throw new ServerError(
-      "store",
-      `Cannot read ${quotePath(path)}, which has the flags that this server remembers, such as --append-only. ` +
-        `${cause instanceof Deno.errors.PermissionDenied ? "Let this user read it. Or delete" : "Delete"} that file, ` +
-        "and start the server with all its flags",
-      { cause },
-    );
+    throw damagedFlagsError(folder, cause);
   }
+}
+
+/** The error of a start that depends on the flags of the last one. */
+export function damagedFlagsError(folder: string, cause: unknown): ServerError {
+  return new ServerError(
+    "store",
+    `Cannot read ${quotePath(flagsPathIn(folder))}, which has the flags that this server remembers, such as ` +
+      `--append-only. ${cause instanceof Deno.errors.PermissionDenied ? "Let this user read it. Or start" : "Start"} ` +
+      "the server with --ip and all its other flags",
+    { cause },
+  );
 }
 
 /** For example `--domain a.org --agree --notify`. Leaves out the URL of the webhook, which may be secret. */
@@ -76,18 +82,24 @@ export function describeFlags(flags: readonly LastingFlag[]): string {
 export class LastingFlags implements Job {
   readonly purpose = "save flags.json";
   readonly retryMs = 30_000;
+  /** The names of the flags that a start has given, and of those that are only assumed. */
   readonly names: readonly string[];
+  readonly assumedNames: readonly string[];
+  /** The path for the copy of a damaged file. */
+  readonly #keptPath: string | undefined;
   /** The file and its new text, until that is saved. */
   #unsaved: { readonly path: string; readonly text: string } | undefined;
   #isInRing = false;
 
   constructor(
     folder: string | undefined,
-    options: Pick<ServerOptions, "lastingFlags" | "keepVersionsMs" | "keepAtLeastMs">,
+    options: Pick<ServerOptions, "lastingFlags" | "hasDamagedFlags" | "keepVersionsMs" | "keepAtLeastMs">,
   ) {
     const { lastingFlags: flags } = options;
-    this.names = flags?.map(({ name }) => name) ?? [];
+    this.names = flags?.flatMap(({ name, isAssumed }) => isAssumed ? [] : name) ?? [];
+    this.assumedNames = flags?.flatMap(({ name, isAssumed }) => isAssumed ? name : []) ?? [];
     if (folder === undefined || flags === undefined) return;
+    if (options.hasDamagedFlags) this.#keptPath = `${flagsPathIn(folder)}.damaged-${Date.now()}`;
     const [keepVersionsMs, keepAtLeastMs] = [options.keepVersionsMs, options.keepAtLeastMs].map((ms) =>
       ms && Math.ceil(ms)
     );
@@ -117,7 +129,21 @@ export class LastingFlags implements Job {
   run(): void {
     if (this.#unsaved === undefined) return;
     const { path, text } = this.#unsaved;
-    if (ignoring([Error], () => Deno.readTextFileSync(path)) !== text) replaceFile(path, text);
+    if (ignoring([Error], () => Deno.readTextFileSync(path)) !== text) {
+      if (this.#keptPath !== undefined && existsSync(path)) keepDamaged(path, this.#keptPath);
+      replaceFile(path, text);
+    }
     this.#unsaved = undefined;
   }
+}
+
+/** Copies the file: after a rename and a crash, the next start would find no damage, and assume no flag. */
+function keepDamaged(path: string, keptPath: string): void {
+  try {
+    Deno.copyFileSync(path, keptPath);
+  } catch (error) {
+    if (!(error instanceof Deno.errors.PermissionDenied)) throw error;
+    Deno.renameSync(path, keptPath);
+  }
+  log.info(`The damaged flags.json is kept as ${quotePath(keptPath)}`);
 }

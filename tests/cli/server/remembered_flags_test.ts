@@ -135,12 +135,49 @@ testInDirectory("a start that fails changes nothing", (folder) => {
   assertEquals(start(folder).has, "--append-only");
 });
 
-testInDirectory("a damaged file stops a start that may lack its flags, but no service", (folder) => {
-  for (const text of ["", "null", '{"flags":[1]}']) {
+const assumedRetention = "--keep-versions 3650d --keep-at-least 3650d";
+
+for (const text of ["", "null", '{"flags":[1]}', "\0\0\0", '{"flags":[{"name":"keep-versions","texts":["3?5d"]}]}']) {
+  testInDirectory(`the damaged file ${JSON.stringify(text)} stops only a bare start, and is kept`, (folder) => {
     Deno.writeTextFileSync(flagsPathIn(folder), text);
-    assertThrows(() => start(folder), ServerError, "Delete that file, and start the server with all its flags");
-    start(folder, "--append-only", { isComplete: true });
+    for (const line of ["", "--verbose"]) {
+      assertThrows(() => start(folder, line), ServerError, "Start the server with --ip and all its other flags");
+    }
+    for (const line of ["--ip 127.0.0.1", "", "--ip 127.0.0.1"]) {
+      const { options, has } = start(folder, line);
+      assertEquals([options.web?.isAppendOnly, has], [true, `--append-only ${assumedRetention}`]);
+    }
+    const kept = [...Deno.readDirSync(folder)].filter(({ name }) => name.startsWith("flags.json.damaged-"));
+    assertEquals(kept.map(({ name }) => Deno.readTextFileSync(`${folder}/${name}`)), [text]);
+  });
+}
+
+for (
+  const [line, assumed, later] of [
+    ["--no-append-only", ["keep-versions", "keep-at-least"], assumedRetention],
+    ["--append-only", ["keep-versions", "keep-at-least"], `--append-only ${assumedRetention}`],
+    ["--keep-versions 90d", ["append-only", "keep-at-least"], "--keep-versions 90d --append-only --keep-at-least 90d"],
+    ["--no-append-only --no-keep-versions --no-keep-at-least", [], ""],
+  ] as const
+) {
+  testInDirectory(`after damage, ${line} decides only the flags that it names`, (folder) => {
+    for (const earlier of [[], ["--ip 127.0.0.1"]]) {
+      Deno.writeTextFileSync(flagsPathIn(folder), "");
+      for (const one of [...earlier, line]) start(folder, one);
+      const again = start(folder);
+      assertEquals([new LastingFlags(folder, again).assumedNames, again.has], [assumed, later]);
+    }
+  });
+}
+
+testInDirectory("after damage, the settings of a service decide --append-only, but shorten no retention", (folder) => {
+  Deno.writeTextFileSync(flagsPathIn(folder), "");
+  for (let starts = 0; starts < 2; starts++) {
+    assertEquals(start(folder, "", { isComplete: true }).has, assumedRetention);
   }
+  const args = ["--no-keep-versions", "--no-keep-at-least"];
+  const environment = new Map(parseSettings(mergeSettings("", { args, folder: "/", variables: () => undefined })));
+  assertEquals(start(folder, "", { isComplete: true, environment }).has, "");
 });
 
 testInDirectory("a server may reach its remembered webhook, whose URL only its user can read", (folder) => {

@@ -460,6 +460,35 @@ const switchFlags: TroubleKind = {
     },
 };
 
+/** Empties the `flags.json` of a server. It starts with `--ip`, then without flags, and at last with all of them. */
+const damageFlags: TroubleKind = {
+  weight: 2,
+  plan: (_, { home, actor, actor: { server } }) =>
+    !home.isWhole ? undefined : async () => {
+      const restart = async (isBare: boolean, extraFlags: readonly string[]) => {
+        actor.say(`# restart ${server.name} ${isBare ? "without" : "with"} its flags; more: ${extraFlags.join(" ")}`);
+        Object.assign(server, { isBare, extraFlags });
+        await server.stop();
+        await startAndMeet(server, home).finally(() => server.extraFlags = []);
+        await passTime(2000);
+        const { status } = await server.send(server.owner, { method: "DELETE", path: "aaa/absent.txt" });
+        const problems = (await askHealth(server))?.problems ?? [];
+        return { isAppendOnly: status === 403, isReported: problems.some(({ kind }) => kind === "flags") };
+      };
+      actor.say(`# empty flags.json of ${server.name}`);
+      Deno.writeTextFileSync(`${server.directory}/flags.json`, "");
+      for (const flags of [["--ip", "127.0.0.1"], []]) {
+        const { isAppendOnly, isReported } = await restart(true, flags);
+        if (!isAppendOnly || !isReported) return { wrong: `${server.name} is not append-only, or does not say so` };
+        if (server.store.retention.oldest > Date.now() - yearMs) {
+          return { wrong: `${server.name} keeps fewer versions` };
+        }
+      }
+      const { isAppendOnly, isReported } = await restart(false, ["--no-append-only", "--no-keep-at-least"]);
+      return isAppendOnly || isReported ? { wrong: `${server.name} still assumes flags that a start has decided` } : {};
+    },
+};
+
 /** Runs the mirror of a laptop, which then sleeps. It may lose its folder first. */
 const mirror: TroubleKind<{ readonly losesFolder: boolean }> = {
   weight: 3,
@@ -550,6 +579,7 @@ export const troubleKinds: ReadonlyMap<string, TroubleKind> = new Map(
     switchFirewall,
     mistypeWebhook,
     switchFlags,
+    damageFlags,
     mirror,
     changeSecret,
     dismiss,
