@@ -74,7 +74,7 @@ export const pieceAnswers = {
   OFFER: objectOf({ status, received: readCount }, {
     /** The same content, or else the current one of the file. */
     base: readContent,
-    /** Another file has this size: an OFFER with the `sha256` finds out whether it is a copy. */
+    /** Another file or a version may have this size: an OFFER with the `sha256` finds out whether it is a copy. */
     hasSameSize: readTrue,
   }),
   PIECES: objectOf({ status, pieces: listOf(readPiece, pageBytes / pieceBytesMin) }, {

@@ -1,12 +1,12 @@
 /** The files of the ring itself, as a folder: each server has all of them on its disk, or asks the others. */
 import { refuseHeaders } from "../../files/access/rule_files.ts";
 import type { ListQuery, NameOptions, ReceivedBody, Refusal } from "../../files/backend.ts";
-import { folderConflict, lookForms, type NewFile, requestForms } from "../../files/file_request.ts";
+import { FileRefusedError, folderConflict, lookForms, type NewFile, requestForms } from "../../files/file_request.ts";
 import { endOf } from "../../files/walk.ts";
 import { isInternalFile } from "../../protocol/records/name.ts";
 import type { ClientAnswer, ClientRequest } from "../../protocol/requests.ts";
 import type { Address } from "../../ring/address.ts";
-import { type FileRecord, inlineBytesMax, internalFolder } from "../../ring/file_record.ts";
+import { exists, type FileRecord, inlineBytesMax, internalFolder } from "../../ring/file_record.ts";
 import type { FileRequest } from "../../ring/step.ts";
 import { logger } from "../../runtime/log.ts";
 import { Turns } from "../../runtime/turn.ts";
@@ -19,6 +19,7 @@ import {
 } from "../../storage/store.ts";
 import type { ServedFolder } from "../buckets/served_folder.ts";
 import { describeProtection, refusalForLack } from "../driver/space_refusals.ts";
+import { EqualBody } from "../peers/bodies/equal_body.ts";
 import type { FolderParts } from "./folders.ts";
 
 /** How many records are read at a time while a list skips tombstones, if the store cannot search. */
@@ -88,11 +89,36 @@ export class RingFiles implements ServedFolder {
 
   async receive(chunks: AsyncIterable<Uint8Array>, file: NewFile): Promise<ReceivedBody> {
     try {
-      return await this.#options.transfers.receiveFile(chunks, file);
+      const { candidates = [] } = file;
+      return await (candidates.length === 0
+        ? this.#options.transfers.receiveFile(chunks, file)
+        : this.#receiveUnlessStored(chunks, file));
     } catch (error) {
       if (error instanceof StoreFailedError) this.#options.driver.fail(error);
       throw error;
     }
+  }
+
+  /**
+   * Writes a body only if it differs from its candidates. Without a hash, an equal one is unlikely, and a difference near
+   * the end would delay the upload. So such a body is compared only if space is short.
+   */
+  async #receiveUnlessStored(chunks: AsyncIterable<Uint8Array>, file: NewFile): Promise<ReceivedBody> {
+    const { driver, transfers } = this.#options;
+    const { name, size = 0, candidates = [], areKeys = false, freedBytes } = file;
+    const replaces = [name.normalize()];
+    // The free space may include the deleted content itself.
+    const bytes = exists(this.look(name)) ? size : 2 * size;
+    const fits = (store: Store) =>
+      bytes <= (store.bytesLeft ?? Infinity) + store.protection.supersededBytesOf(replaces) &&
+      store.canHold({ size, replaces });
+    const isCompared = file.sha256 !== undefined || !driver.read(fits);
+    await using upload = new EqualBody(driver.known.store, chunks);
+    const sha256 = await upload.find(isCompared ? candidates : []);
+    if (sha256 !== undefined) return { sha256, size };
+    const refusal = this.putRefusal(name, size, { areKeys, freedBytes });
+    if (refusal !== undefined) throw new FileRefusedError(refusal);
+    return await transfers.receiveFile(upload.chunks(), file);
   }
 
   countBytes(prefix: string): number | undefined {

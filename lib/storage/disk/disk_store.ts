@@ -349,6 +349,12 @@ export class DiskStore implements Store {
     throw fullError("write a body");
   }
 
+  keepBody(sha256: string): boolean {
+    if (!this.hasBody(sha256)) return false;
+    this.#parts.cleaner.noteArrival(sha256);
+    return true;
+  }
+
   discardBody(record: FileRecord): void {
     this.#parts.cleaner.noteVersions([record]);
   }

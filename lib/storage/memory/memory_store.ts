@@ -359,6 +359,12 @@ export class MemoryStore implements Store {
     return this.hasBody(sha256) ? [] : this.#versions.dropLost(sha256);
   }
 
+  keepBody(sha256: string): boolean {
+    if (!this.hasBody(sha256)) return false;
+    this.#cleaner.noteArrival(sha256);
+    return true;
+  }
+
   discardBody(record: FileRecord): void {
     this.#cleaner.noteVersions([record]);
   }

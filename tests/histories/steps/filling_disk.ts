@@ -1,5 +1,6 @@
 /** A step in which a household fills the disk of a new ring, and the model of the order in which versions go there. */
 import { createHash } from "node:crypto";
+import { parentOf } from "../../../lib/protocol/records/name.ts";
 import { SmallDisk } from "../../storage/small_disk.ts";
 import { passTime } from "../clock.ts";
 import { Ring, type Server } from "../servers.ts";
@@ -15,6 +16,9 @@ const photos = 4;
  */
 type Event = "nothing" | "clean" | "delete" | "edit" | "add" | "film" | "restart";
 
+/** The ways in which a deleted file is put again. */
+const againWays = ["PUT", "HTTP", "S3"] as const;
+
 interface FillingDisk {
   /** How much of the disk the files take at first. */
   readonly percent: number;
@@ -22,7 +26,7 @@ interface FillingDisk {
 }
 
 /**
- * Replaces a dump every day, between other events. The days pass quickly, and the ring of the history stays as it is.
+ * Replaces a dump every day, between other events. In the end, the largest file is deleted and put again. The days pass quickly, and the ring of the history stays as it is.
  */
 export const fillingDisk: StepKind<FillingDisk> = {
   weight: 1,
@@ -42,7 +46,7 @@ export const fillingDisk: StepKind<FillingDisk> = {
         const server = ring.at(0);
         using disk = new SmallDisk(server.directory, { freeBytes: 100 * fileBytes, isReported: true });
         const home = new Household(server, disk);
-        await home.write("album", (percent - photos - 1) * fileBytes);
+        await home.write("home/album", (percent - photos - 1) * fileBytes);
         for (let n = 0; n <= photos; n++) await home.write(n < photos ? `photo${n}` : "dump");
         for (const [day, event] of days.entries()) {
           const photo = [...home.files.keys()].find((name) => name.startsWith("photo"));
@@ -58,6 +62,7 @@ export const fillingDisk: StepKind<FillingDisk> = {
           }
           await home.write("dump");
         }
+        await home.putAgain("home/album", againWays[percent % againWays.length] ?? "PUT");
         actor.server.crashes.push(...server.crashes);
         return { isOk: true, text: "", wrongDrops: home.findings };
       },
@@ -79,17 +84,20 @@ class Household {
   /** The versions that the server has kept, in the order of their ends. */
   #versions: Version[] = [];
   #writes = 0;
+  readonly #bodies = new Map<string, string>();
 
   constructor(readonly server: Server, readonly disk: SmallDisk) {}
 
   write(name: string, size = fileBytes): Promise<void> {
     const { server } = this;
-    const body = createHash("shake128", { outputLength: size }).update(`${++this.#writes}`).digest();
+    const text = createHash("shake128", { outputLength: size / 2 }).update(`${++this.#writes}`).digest("hex");
+    const body = new TextEncoder().encode(text);
     // A twentieth of the disk has to stay free.
     const isShort = this.disk.freeBytes - size < 5 * fileBytes;
     return this.#check(`a write of ${name}`, async () => {
       if (await server.ask(server.owner, (client) => client.put(name, { size, body })) === undefined) return false;
       this.#end(name);
+      this.#bodies.set(name, text);
       this.files.set(name, createHash("sha256").update(body).digest("hex"));
       return isShort;
     });
@@ -101,6 +109,24 @@ class Household {
       this.#end(name, { isDeleted: true });
       return false;
     });
+  }
+
+  /** Deletes a file, and uploads it again. That needs no space, so it succeeds, and no version goes for it. */
+  async putAgain(name: string, way: typeof againWays[number]): Promise<void> {
+    const [{ server, server: { owner } }, body, sha256 = ""] = [this, this.#bodies.get(name), this.files.get(name)];
+    await this.delete(name);
+    // The bucket has ended with its last file.
+    if (way === "S3") await server.sendS3(owner, { method: "PUT", name: parentOf(name) });
+    if (body === undefined || !server.store.hasBody(sha256)) return;
+    // Without a hash, an upload may take the space of versions that are not protected.
+    const isKnown = way === "S3" || body.length > (server.store.bytesLeft ?? Infinity);
+    const others = () => server.store.versions({ limit: 999 }).filter((one) => one.sha256 !== sha256 && one.size > 0);
+    const [before, bytes] = [others().length, new TextEncoder().encode(body)];
+    if (way === "PUT") await server.ask(owner, (client) => client.put(name, { size: bytes.length, body: bytes }));
+    else if (way === "HTTP") await server.send(owner, { method: "PUT", path: name, body });
+    else await server.sendS3(owner, { method: "PUT", name, body });
+    if (server.store.look(name)?.sha256 !== sha256) this.findings.push(`${way} cannot put the deleted ${name} again`);
+    else if (isKnown && others().length < before) this.findings.push(`${way} of a stored content has dropped versions`);
   }
 
   sendFilm(): Promise<void> {
