@@ -102,9 +102,10 @@ function readRecorded(
   }
 }
 
-/** As {@linkcode readLastingFlags}, but a value that no start can have had is damage, too. */
+/** As {@linkcode readLastingFlags}, but an unknown name or an invalid value is damage, too. */
 function readValid(folder: string, options: { readonly onlyRetention: boolean }): readonly LastingFlag[] {
   const flags = readLastingFlags(folder, options);
+  if (flags.some(({ name }) => rowOf(name) === undefined)) throw damagedFlagsError(folder);
   try {
     parseFlags([], serverFlags, () => undefined).withRemembered(flags).options(lastingRows);
     return flags;

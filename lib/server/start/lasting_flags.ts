@@ -63,7 +63,7 @@ export function readLastingFlags(folder: string, { onlyRetention = false } = {})
 }
 
 /** The error of a start that depends on the flags of the last one. */
-export function damagedFlagsError(folder: string, cause: unknown): ServerError {
+export function damagedFlagsError(folder: string, cause?: unknown): ServerError {
   return new ServerError(
     "store",
     `Cannot read ${quotePath(flagsPathIn(folder))}, which has the flags that this server remembers, such as ` +

@@ -137,7 +137,11 @@ testInDirectory("a start that fails changes nothing", (folder) => {
 
 const assumedRetention = "--keep-versions 3650d --keep-at-least 3650d";
 
-for (const text of ["", "null", '{"flags":[1]}', "\0\0\0", '{"flags":[{"name":"keep-versions","texts":["3?5d"]}]}']) {
+const fileWith = (name: string, ...texts: string[]) => JSON.stringify({ flags: [{ name, texts }] });
+
+for (
+  const text of ["", "null", '{"flags":[1]}', "\0\0\0", fileWith("keep-versions", "3?5d"), fileWith("append-onlz")]
+) {
   testInDirectory(`the damaged file ${JSON.stringify(text)} stops only a bare start, and is kept`, (folder) => {
     Deno.writeTextFileSync(flagsPathIn(folder), text);
     for (const line of ["", "--verbose"]) {
