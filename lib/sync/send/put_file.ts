@@ -8,7 +8,7 @@ import { createHash, hash } from "node:crypto";
 import { resolve } from "node:path";
 import type { PutOptions, RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
-import { RingError } from "../../client/ring_error.ts";
+import { NoSpaceError, RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import {
   bytesIn,
@@ -28,7 +28,7 @@ import type { BucketTags } from "../folder/bucket_tags.ts";
 import { BucketHash, hashFile, openFile, type UploadSource } from "../folder/read_file.ts";
 import { hostName } from "../host_name.ts";
 import { localFailure } from "../local_error.ts";
-import { counted, type Progress } from "../report.ts";
+import { counted, noProgress, type Progress } from "../report.ts";
 import type { Staged, Upload } from "./step.ts";
 
 /**
@@ -142,10 +142,28 @@ async function putSource(
   const md5 = tags && new BucketHash(size);
   if (bytes instanceof Uint8Array) md5?.update(bytes);
   const body = bytes instanceof Uint8Array ? bytes : hashed(counted(bytes, progress), md5);
-  const answer = await client.put(name, { ...put, body });
+  const answer = await client.put(name, { ...put, body }).catch(async (error) => {
+    const mayBeStored = error instanceof NoSpaceError && read !== undefined && tags === undefined;
+    const stored = mayBeStored ? await putIfStored(remote, { name, path, read, sha256, put }) : undefined;
+    if (stored === undefined) throw error;
+    return stored;
+  });
   if (bytes instanceof Uint8Array) progress.add(size);
   if (md5 && answer.etag !== undefined) tags.noteTag(md5.digest(), answer.etag);
   return answer;
+}
+
+/** Puts a file that had no space, if the server has its content under another name. Hashing first would delay all files. */
+async function putIfStored(remote: Remote, file: LargeFile): Promise<FileAnswer | undefined> {
+  const [{ name, read, put: { size } }, digest] = [file, createHash("sha256")];
+  for await (const chunk of read({ start: 0, end: size })) digest.update(chunk);
+  const sha256 = digest.digest("hex");
+  // The refusal may have ended the connection.
+  return await remote.ask(async (client) => {
+    const { base } = await client.offer(name, { length: size, transfer: sha256, sha256 });
+    if (base?.sha256 !== sha256) return undefined;
+    return await putInPieces(client, { ...file, sha256 }, { remote, progress: noProgress });
+  });
 }
 
 /** Passes on chunks, and hashes them if a bucket gets them. */

@@ -49,7 +49,6 @@ async function playAll(owner: Owner, body: string): Promise<void> {
     ["d/film", () => owner.run("undo --yes")],
   ];
   for (const [name, write] of ways) {
-    if (body.length === medium && !/^[ab]\//.test(name)) continue;
     await write();
     await assertStored(owner, { name, body });
     await owner.run(`delete ${name}`);
