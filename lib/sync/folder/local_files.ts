@@ -24,7 +24,7 @@ import { ArgumentError, isMissing, LocalError, localFailure, notUtf8Reason } fro
 import { type ExcludedFile, ignoreFileName, readConfidential, reasonText } from "./excluded_files.ts";
 import { type FollowedLink, leadsToFolder, realNameOf, resolveLink } from "./folder_links.ts";
 import type { KnownHashes } from "./known_hashes.ts";
-import { isOwnerOnly } from "./owner_only.ts";
+import { isOwnerOnly, readerBits, readersOf } from "./owner_only.ts";
 import { ListedPlaces, privateListName } from "./private_list.ts";
 import { keptBytesMax, keptOverheadBytes, type SmallContent, smallContentOf, textBytesMax } from "./read_file.ts";
 import { hasRingSecret, type RingAccess, SecretFiles, Selection } from "./selection.ts";
@@ -174,6 +174,8 @@ interface FoundPath {
   readonly published?: Published | undefined;
   /** The innermost link through which it was found. */
   readonly link?: FollowedLink | undefined;
+  /** The readers whom the folders above it let in (`owner_only.ts`). Absent for a folder whose name the ring does not get. */
+  readonly above?: number;
 }
 
 /** A file or a folder within a folder. */
@@ -365,7 +367,10 @@ async function addPath(
     search.audienceOf = audienceRuleOf(search);
     await addListed({ folder, prefix }, search);
     const named = { path: folder, name: prefix };
-    return await addFolder({ ...named, top: named, selection }, search);
+    return await addFolder(
+      { ...named, top: named, selection, ...(prefix !== top && { above: readerBits.all }) },
+      search,
+    );
   }
   if (!info.isFile) throw cannotPut(path, "it is neither a file nor a folder");
   if (new SecretFiles(search.access.secrets).has(info)) {
@@ -424,7 +429,7 @@ function exclude(
 
 /** Adds the files in a folder and its subfolders. */
 async function addFolder(
-  { path: folder, name: prefix, top, selection, published, link }: FoundPath,
+  { path: folder, name: prefix, top, selection, published, link, above }: FoundPath,
   search: Search,
 ): Promise<void> {
   const entries = [...Deno.readDirSync(folder)];
@@ -434,13 +439,14 @@ async function addFolder(
   if (published === undefined && link === undefined) search.folders.add(prefix.normalize());
   if (names.includes(headersName)) await noteHeaders({ folder, prefix }, search);
   if (names.includes(privateListName)) await addListed({ folder, prefix }, search);
+  const readers = above === undefined ? readerBits.all : above & readersOf(Deno.statSync(folder));
   entries.sort((a, b) => compareText(a.name, b.name));
   for (const entry of entries) {
     const path = folder === "/" ? `/${entry.name}` : `${folder}/${entry.name}`;
     // A file with rules that is a link to a folder is a broken one.
     const isFolder = entry.isDirectory || (leadsToFolder(path, entry) && !hasRules(entry.name));
     const name = `${prefix}${entry.name}${isFolder ? "/" : ""}`;
-    await addEntry({ path, name, entry, top, selection, published, link }, search);
+    await addEntry({ path, name, entry, top, selection, published, link, above: readers }, search);
     const { files, filesMax } = search;
     if (files.length > filesMax) throw new ArgumentError(tooManyFilesText(filesMax));
   }
@@ -523,7 +529,7 @@ export function hasRules(name: string): boolean {
 
 /** Adds something in a folder that is not a folder itself. */
 function addFile(found: FoundEntry, search: Search): void {
-  const { path, name, entry: { isSymlink }, selection, link } = found;
+  const { path, name, entry: { isSymlink }, selection, link, above } = found;
   // For thousands of files the synchronous call takes half the time.
   const info = ifFound(() => Deno.statSync(path));
   if (info?.isFile) {
@@ -535,8 +541,8 @@ function addFile(found: FoundEntry, search: Search): void {
     const { size } = info;
     // Literals with all fields are the smallest objects, and there may be millions.
     const file = sha256 === undefined
-      ? { path, name, size, isOwnerOnly: isOwnerOnly(info) }
-      : { path, name, size, isOwnerOnly: isOwnerOnly(info), sha256 };
+      ? { path, name, size, isOwnerOnly: isOwnerOnly(info, above) }
+      : { path, name, size, isOwnerOnly: isOwnerOnly(info, above), sha256 };
     search.files.push(content === undefined ? file : { ...file, content });
     if (link !== undefined) search.linked.set(name, link);
     if (content !== undefined) search.keptBytes += content.body.length + keptOverheadBytes;

@@ -16,6 +16,25 @@ testAsOwner("get creates a file that only its owner could read with the mode 600
   assertEquals([await downloadedMode(owner, "one"), await downloadedMode(owner, "in/open")], ["600", "644"]);
 });
 
+testAsOwner(
+  "the files in a closed folder are closed, unless the ring gets only the contents of that folder",
+  async (owner) => {
+    save(owner, { "home/list": "644", "home/diary/2026/may": "644", "home/team/plan": "644" });
+    chmod(owner, { "home": "700", "home/diary": "700", "home/team": "750" });
+    await run(
+      owner,
+      "put ~/home/ --to put/",
+      "sync ~/home --to sync/",
+      "put ~/home/diary --to named/",
+      "get / -o ~/out",
+    );
+    for (const top of ["out/put", "out/sync"]) {
+      assertModes(owner, { [`${top}/list`]: "644", [`${top}/diary/2026/may`]: "600", [`${top}/team/plan`]: "644" });
+    }
+    assertModes(owner, { "out/named/diary/2026/may": "600" });
+  },
+);
+
 testAsOwner("get closes an existing file, opens none, and closes no file in a setgid folder", async (owner) => {
   save(owner, { "in/a": "600", "in/b": "644", "in/c": "644", "one": "755", "team/a": "664" });
   save(owner, { "out/a": "664", "out/b": "600", "out/c": "640" });
