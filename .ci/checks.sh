@@ -126,7 +126,7 @@ verdict() {
   done
   # Often only the end of the output is kept, so the errors are repeated, and the reasons for skipping tests.
   find "$logs" -name '*.log' -exec sed -n '/^ ERRORS/,/^FAILED |/p; /^FAILED: /,/^To repeat it: /p' {} + | cut -c 1-300 | head -n 100
-  find "$logs" -name '*.log' -exec grep -aHE '^seed [0-9]+, step ' {} + | cut -c 1-300 | head -n 20
+  find "$logs" -name '*.log' -exec grep -aHE '^seed [0-9]+ --.*, step [0-9]+: ' {} + | cut -c 1-300 | head -n 20
   find "$logs" -name '*.log' -exec grep -ahE '^[A-Z].* (is|are) ignored[:.] ' {} + | grep -vF ' ... ' | sort -u
   sed -n 's/^skipped [0-9]* /SKIPPED /p' "$logs/results"
   sed -n 's/^failed [0-9]* /FAILED /p' "$logs/results"

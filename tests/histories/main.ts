@@ -3,8 +3,9 @@
  * `history.ts` explains how. The exit code is 1 if a history does not hold.
  */
 import { parseArgs } from "@std/cli";
+import { modeOfSeed } from "../support/modes.ts";
 import { formatPlayed, Player } from "./players.ts";
-import type { Played } from "./script.ts";
+import type { Played, Seeded } from "./script.ts";
 
 const usage = `\
 deno task histories [FLAGS]
@@ -12,18 +13,35 @@ deno task histories [FLAGS]
   --seeds N        how many histories to play (100; with --seed, one)
   --seed FIRST     the seed of the first one (1)
   --steps N        the steps of each (30)
-  --mirrors        let three machines run mirrors
-  --troubles       let servers die, lack files and lose them, and check only the status
-  --deploys        let deploys, closings and faults meet at a server for visitors
-  --due            let people, programs and a mirror use a server that lacks private files
   --large          give every history large files, not only a quarter
-  --small-bounds   let memories, pages and batches hold a handful, so that few files take the paths of many
   --jobs N         how many are played at a time (one more than there are cores)
   --quick          try the doors only after the last step; until then, only a GET of each file
   --shrink N       shrink the first history of at most so many kinds of findings (5)
   --replay FILE    play the JSON that follows "script:" in the output
   --verbose        print every history as commands, and how often each kind of step was refused
+
+Each seed chooses its mode. These flags force one mode for all seeds:
+
+  --plain          only the usual steps
+  --mirrors        let three machines run mirrors
+  --troubles       let servers die, lack files and lose them, and check only the status
+  --deploys        let deploys, closings and faults meet at a server for visitors
+  --due            let people, programs and a mirror use a server that lacks private files
+  --small-bounds   let memories, pages and batches hold a handful, so that few files take the paths of many
 `;
+
+const modeFlags = ["plain", "mirrors", "troubles", "deploys", "due", "small-bounds"];
+
+/** How many of 31 seeds in a row have each mode. A mode is written as the flags that force it. */
+const modeShares = {
+  "--plain": 11,
+  "--mirrors": 3,
+  "--troubles": 4,
+  "--deploys": 4,
+  "--due": 4,
+  "--small-bounds": 4,
+  "--mirrors --small-bounds": 1,
+};
 
 /** The random histories to play. */
 interface Options {
@@ -34,12 +52,9 @@ interface Options {
   readonly shrinks: number;
   readonly isQuick: boolean;
   readonly isVerbose: boolean;
-  readonly hasMirrors: boolean;
-  readonly hasTroubles: boolean;
-  readonly hasDeploys: boolean;
-  readonly hasDueFiles: boolean;
   readonly isLarge: boolean;
-  readonly hasSmallBounds: boolean;
+  /** The mode of all seeds. Without it, each seed chooses its own. */
+  readonly forcedMode: string | undefined;
 }
 
 /** How often a long run says how far it is, in milliseconds. */
@@ -50,7 +65,7 @@ if (import.meta.main) Deno.exit(await main(Deno.args));
 async function main(args: readonly string[]): Promise<number> {
   const flags = parseArgs(args, {
     string: ["seeds", "seed", "steps", "jobs", "shrink", "replay"],
-    boolean: ["quick", "mirrors", "troubles", "deploys", "due", "large", "small-bounds", "verbose", "help"],
+    boolean: [...modeFlags, "quick", "large", "verbose", "help"],
   });
   const seedsDefault = flags.seed === undefined ? 100 : 1;
   const numbers = {
@@ -73,12 +88,8 @@ async function main(args: readonly string[]): Promise<number> {
     ...numbers,
     isQuick: !!flags.quick,
     isVerbose: !!flags.verbose,
-    hasMirrors: !!flags.mirrors,
-    hasTroubles: !!flags.troubles,
-    hasDeploys: !!flags.deploys,
-    hasDueFiles: !!flags.due,
     isLarge: !!flags.large,
-    hasSmallBounds: !!flags["small-bounds"],
+    forcedMode: modeFlags.filter((name) => flags[name]).map((name) => `--${name}`).join(" ") || undefined,
   };
   const holds = flags.replay !== undefined ? await replayFile(String(flags.replay)) : await playSeeds(options);
   return holds ? 0 : 1;
@@ -92,9 +103,21 @@ async function replayFile(path: string): Promise<boolean> {
   return played.findings.length === 0;
 }
 
+/** The settings of a history in this mode. */
+function settingsOf(mode: string): Partial<Seeded> {
+  const flags = mode.split(" ");
+  return {
+    hasMirrors: flags.includes("--mirrors"),
+    hasTroubles: flags.includes("--troubles"),
+    hasDeploys: flags.includes("--deploys"),
+    hasDueFiles: flags.includes("--due"),
+    hasSmallBounds: flags.includes("--small-bounds"),
+  };
+}
+
 /** Plays random histories, and shrinks some that fail. Returns whether all hold. */
 async function playSeeds(
-  { seeds, first, steps, jobs, shrinks, isVerbose, ...features }: Options,
+  { seeds, first, steps, jobs, shrinks, isVerbose, forcedMode, ...features }: Options,
 ): Promise<boolean> {
   const began = performance.now();
   const waiting = Array.from({ length: seeds }, (_, index) => first + index).values();
@@ -104,27 +127,30 @@ async function playSeeds(
   const failures = new Map<string, number>();
   const cpuTimes = await Promise.all(Array.from({ length: Math.min(jobs, seeds) }, async () => {
     await using player = new Player();
-    let spentMs = 0;
+    /** The CPU time of its two processes, by whether they have small bounds. */
+    const spentMs = new Map<boolean | undefined, number>();
     for (const seed of waiting) {
-      const { played, cpuMs } = await player.run({ type: "seed", seed, steps, ...features });
-      spentMs = cpuMs;
+      const mode = forcedMode ?? modeOfSeed(seed, modeShares);
+      const settings = settingsOf(mode);
+      const { played, cpuMs } = await player.run({ type: "seed", seed, steps, ...features, ...settings });
+      spentMs.set(settings.hasSmallBounds, cpuMs);
       all.push(played);
       if (performance.now() > progressAt) {
         progressAt = performance.now() + progressMs;
         console.log(`${all.length} of ${seeds} played, ${sum([...failures.values()])} failed`);
       }
-      if (isVerbose) console.log(`seed ${seed}:\n${formatPlayed(played)}`);
+      if (isVerbose) console.log(`seed ${seed} ${mode}:\n${formatPlayed(played)}`);
       const [finding] = played.findings;
       if (finding === undefined) continue;
       const kind = `${finding.rule}, after ${played.script.steps.at(-1)?.do}`;
-      console.log(`seed ${seed}, step ${played.script.steps.length}: ${kind}: ${finding.text}`);
+      console.log(`seed ${seed} ${mode}, step ${played.script.steps.length}: ${kind}: ${finding.text}`);
       const isNew = !failures.has(kind);
       failures.set(kind, (failures.get(kind) ?? 0) + 1);
       if (!isNew || failures.size > shrinks) continue;
       const shortest = await player.run({ type: "shrink", played });
-      console.log(`seed ${seed}, shrunk:\n${formatPlayed(shortest.played)}`);
+      console.log(`seed ${seed} ${mode}, shrunk:\n${formatPlayed(shortest.played)}`);
     }
-    return spentMs;
+    return sum([...spentMs.values()]);
   }));
   if (isVerbose) printKinds(all);
   for (const [kind, count] of failures) console.log(`${String(count).padStart(5)} ${kind}`);

@@ -300,6 +300,7 @@ await loadPart({
   "tests/status/traffic/member_log_test.ts": () => import("../status/traffic/member_log_test.ts"),
   "tests/status/traffic/recent_seconds_test.ts": () => import("../status/traffic/recent_seconds_test.ts"),
   "tests/status/units_test.ts": () => import("../status/units_test.ts"),
+  "tests/support/modes_test.ts": () => import("../support/modes_test.ts"),
   "tests/support/test_clock_test.ts": () => import("../support/test_clock_test.ts"),
   "tests/support/without_permissions_test.ts": () => import("../support/without_permissions_test.ts"),
   "tests/sync/backup/backup_list_test.ts": () => import("../sync/backup/backup_list_test.ts"),

@@ -14,6 +14,6 @@ export function assertHolds(seed: number, kind: SeedKind = "plain"): void {
   if (failure === undefined) return;
   const { lines } = simulate(seed, { kind });
   const head = `Seed ${seed} fails (${failure.check}): ${failure.message}`;
-  const again = `deno task sim${kind === "plain" ? "" : ` --${kind}`} --seed ${seed} -v`;
+  const again = `deno task sim --${kind} --seed ${seed} -v`;
   throw new Error(`${head}\nRun it again: ${again}\n${lines.join("\n")}`);
 }

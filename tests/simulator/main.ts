@@ -1,6 +1,6 @@
 /**
- * `deno task sim [--seeds N] [--first S] [--jobs J] [--seed S [--faults F,…|none]] [--links | --slow |
- * --contest | --losers | --locks | --changes | --packs | --hidden | --site | --deploys | --private] [-v]`: runs seeds until one fails.
+ * `deno task sim [--seeds N] [--first S] [--jobs J] [--seed S [--faults F,…|none]] [--KIND] [-v]`: runs seeds until one
+ * fails.
  *
  * Without `--first`, the seeds that once failed are run first; with it they are left out, as the tests run them.
  *
@@ -8,6 +8,9 @@
  * the fewest faults with which the seed still fails, the command that runs it again with these (`-v` prints the
  * whole trace), and a link that shows it in the lab.
  *
+ * Each seed chooses its kind (`seeds.ts`). A flag forces one kind for all seeds:
+ *
+ * - `--plain`: only servers, clients and faults. Each other kind adds events to these.
  * - `--links`: servers are in different places, with slow links between them.
  * - `--slow`: processes get little CPU time for minutes.
  * - `--contest`: some clients change the same files with conditional writes.
@@ -31,7 +34,7 @@ import {
   playBatch,
 } from "./batch.ts";
 import { type SeedKind, seedKinds } from "../../lib/simulator/seed_kinds.ts";
-import { newSeeds, recordedSeeds } from "./seeds.ts";
+import { isNew, kindOfSeed, recordedSeeds, type Seed, seedsBetween } from "./seeds.ts";
 import { writeLink } from "../../lib/teaching/lab/experiment.ts";
 import { simulate } from "../../lib/simulator/simulation.ts";
 import { type Counts, Statistics } from "../../lib/simulator/statistics.ts";
@@ -44,10 +47,10 @@ const jobsMax = 64;
 const tellMs = 30_000;
 /** On the command line: no fault at all. */
 const noFaults = "none";
-/** With so many seeds, every situation has to be reached; otherwise the simulator has a bug. */
+/** With so many plain seeds, every situation has to be reached; otherwise the simulator has a bug. */
 const seedsForAllSituations = 2_000;
 
-/** The situations that are reached only if clients use conditional writes, or the ring has a site. */
+/** The situations that no plain seed reaches: they need conditional writes, or a site. */
 const contestSituations: ReadonlySet<string> = new Set([
   "a conditional write is done",
   "a conditional write is refused",
@@ -66,30 +69,30 @@ if (import.meta.main) Deno.exit(await main(Deno.args));
 export async function main(args: readonly string[]): Promise<number> {
   const flags = parseArgs(args, {
     string: ["seeds", "seed", "first", "jobs", "faults"],
-    boolean: [...seedKinds.filter((kind) => kind !== "plain"), "verbose"],
+    boolean: [...seedKinds, "verbose"],
     alias: { verbose: "v" },
     default: { seeds: String(seedsDefault), jobs: String(Math.min(navigator.hardwareConcurrency, jobsMax)) },
     unknown: refuseFlag,
   });
-  const kind = seedKinds.find((kind) => flags[kind] === true) ?? "plain";
+  const kind = seedKinds.find((kind) => flags[kind] === true);
   if (flags.seed !== undefined) {
     const faults = readFaults(flags.faults);
     const isVerbose = flags.verbose === true;
-    return playOne(readNumber("seed", flags.seed), { faults, kind, isVerbose });
+    const seed = readNumber("seed", flags.seed);
+    return playOne(seed, { faults, kind: kind ?? kindOfSeed(seed), isVerbose });
   }
   const [first, count] = [readNumber("first", flags.first ?? 1), readNumber("seeds", flags.seeds)];
   const jobs = Math.min(readNumber("jobs", flags.jobs), jobsMax);
-  const recorded = recordedSeeds.filter((each) => each.kind === kind).map(({ seed }) => seed);
-  const fresh = newSeeds(kind, { first, last: first + count - 1 });
-  const seeds = flags.first === undefined ? [...recorded, ...fresh] : fresh;
-  const mustReachAll = kind === "plain" && count >= seedsForAllSituations;
-  return await playAll(seeds, { jobs, kind, mustReachAll });
+  const recorded = recordedSeeds.filter((each) => flags.first === undefined && each.kind === (kind ?? each.kind));
+  const range = seedsBetween(first, first + count - 1, { kind });
+  const mustReachAll = range.filter((each) => each.kind === "plain").length >= seedsForAllSituations;
+  const mustReach = (situation: string) => mustReachAll && !(kind === "plain" && contestSituations.has(situation));
+  return await playAll([...recorded, ...range.filter(isNew)], { jobs, mustReach });
 }
 
 function refuseFlag(flag: string): never {
-  const known =
-    "--seeds, --first, --jobs, --seed, --faults, --links, --slow, --contest, --losers, --locks, --changes, --packs, --hidden, --site, --deploys, --private and --verbose";
-  console.error(`Unknown flag ${flag}; there are ${known}.`);
+  const known = ["seeds", "first", "jobs", "seed", "faults", ...seedKinds].map((name) => `--${name}`).join(", ");
+  console.error(`Unknown flag ${flag}; there are ${known} and --verbose.`);
   Deno.exit(2);
 }
 
@@ -118,7 +121,7 @@ function playOne(
   });
   const { failure, events, hash } = result;
   if (failure === undefined) {
-    console.log(`Seed ${seed} passes: ${events} events, trace ${hash}.`);
+    console.log(`Seed ${seed} (${kind}) passes: ${events} events, trace ${hash}.`);
     return 0;
   }
   if (isVerbose) console.log(`Seed ${seed} fails (${failure.check}): ${failure.message}.`);
@@ -128,12 +131,13 @@ function playOne(
 
 /** Runs batches until a seed fails or none is left, `jobs` batches at a time. */
 async function playAll(
-  seeds: readonly number[],
-  { jobs, kind, mustReachAll }: { jobs: number; kind: SeedKind; mustReachAll: boolean },
+  seeds: readonly Seed[],
+  { jobs, mustReach }: { jobs: number; mustReach: (situation: string) => boolean },
 ): Promise<number> {
   const statistics = new Statistics();
   const startedAt = performance.now();
-  const batches = batchesOf(seeds, kind);
+  const batches = batchesOf(seeds);
+  const { length: repeated } = batches;
   let [played, events, toldAt] = [0, 0, startedAt];
   let failed: FailedSeed | undefined;
   const players = Array.from({ length: Math.max(jobs, 1) }, async () => {
@@ -159,14 +163,17 @@ async function playAll(
   reportStatistics(statistics);
   const rate = (played / seconds).toFixed(1);
   console.log(`${played} seeds pass: ${events} events, ${rate} seeds/s.`);
-  console.log(`${Math.ceil(seeds.length / batchSeeds)} of them were run twice, with the same trace.`);
-  return mustReachAll ? reportUnreached(statistics) : 0;
+  console.log(`${repeated} of them were run twice, with the same trace.`);
+  return reportUnreached(statistics, mustReach);
 }
 
-function batchesOf(seeds: readonly number[], kind: SeedKind): Batch[] {
+/** Divides the seeds into batches of one kind each. */
+function batchesOf(all: readonly Seed[]): Batch[] {
   const batches: Batch[] = [];
-  for (let start = 0; start < seeds.length; start += batchSeeds) {
-    batches.push({ seeds: seeds.slice(start, start + batchSeeds), kind });
+  for (const [kind, seeds] of Map.groupBy(all, ({ kind }) => kind)) {
+    for (let start = 0; start < seeds.length; start += batchSeeds) {
+      batches.push({ seeds: seeds.slice(start, start + batchSeeds).map(({ seed }) => seed), kind });
+    }
   }
   return batches;
 }
@@ -197,8 +204,8 @@ function reportStatistics({ faults, reached }: Counts): void {
   }
 }
 
-function reportUnreached({ reached }: Counts): number {
-  const unreached = reached.filter(([situation, count]) => count === 0 && !contestSituations.has(situation));
+function reportUnreached({ reached }: Counts, mustReach: (situation: string) => boolean): number {
+  const unreached = reached.filter(([situation, count]) => count === 0 && mustReach(situation));
   for (const [situation] of unreached) console.log(`Never reached: ${situation}.`);
   return unreached.length === 0 ? 0 : 1;
 }
@@ -211,8 +218,7 @@ function reportFailure(failed: FailedSeed | undefined): void {
   const names = faults.map(describeFault).join(", ") || noFaults;
   console.log(`It fails with ${faults.length} of its ${faultsDrawn} faults: ${names}.`);
   const numbers = faults.map(({ number }) => number).join(",") || noFaults;
-  const flag = kind === "plain" ? "" : ` --${kind}`;
-  console.log(`Run it again: deno task sim${flag} --seed ${seed} --faults ${numbers} -v`);
+  console.log(`Run it again: deno task sim --${kind} --seed ${seed} --faults ${numbers} -v`);
   console.log(`Watch it: deno task lab, then open dist/lab/index.html#${linkTo(failed)}`);
 }
 

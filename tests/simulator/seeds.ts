@@ -1,29 +1,59 @@
 /**
- * The seeds that once failed, from `seeds.txt`. Each line has a number and what the seed found. Between them
- * `(links)` means that servers are in different places, `(slow)` that processes get little CPU time,
- * `(contest)` that clients change the same files, `(losers)` that they also add older versions, `(locks)` that they
- * take locks and move files, `(changes)` that they change several files at one moment, `(packs)` that they also upload
- * these in packs, `(hidden)` that most servers are behind routers, and `(site)` that they pull some files first.
+ * The kind that a seed chooses, and the seeds that once failed, from `seeds.txt`.
+ *
+ * Each line of that file has a number and what the seed found. Between them stands its kind, such as `(links)`. A line
+ * without a kind has a plain seed.
  */
 import { type SeedKind, seedKinds } from "../../lib/simulator/seed_kinds.ts";
+import { modeOfSeed } from "../support/modes.ts";
 import text from "./seeds.txt" with { type: "text" };
 
-/** One line of `seeds.txt`. */
-export interface RecordedSeed {
+/** A seed, and the kind in which it is played. */
+export interface Seed {
   readonly seed: number;
   readonly kind: SeedKind;
+}
+
+/** One line of `seeds.txt`. */
+export interface RecordedSeed extends Seed {
   readonly found: string;
 }
+
+/** How many of 113 seeds in a row have each kind. */
+const kindShares: Readonly<Record<SeedKind, number>> = {
+  plain: 40,
+  site: 20,
+  deploys: 20,
+  private: 20,
+  links: 2,
+  slow: 2,
+  contest: 2,
+  locks: 2,
+  hidden: 2,
+  losers: 1,
+  changes: 1,
+  packs: 1,
+};
 
 const seedLine = new RegExp(`^([0-9]+) +(?:\\((${seedKinds.join("|")})\\) +)?(.+)$`);
 
 /** Every recorded seed, in the order of the file. */
 export const recordedSeeds: readonly RecordedSeed[] = parseSeeds(text);
 
-/** The seeds from `first` to `last`, without the recorded ones of this kind: these are played anyway. */
-export function newSeeds(kind: SeedKind, { first, last }: { first: number; last: number }): number[] {
-  const recorded = new Set(recordedSeeds.filter((each) => each.kind === kind).map(({ seed }) => seed));
-  return Array.from({ length: last - first + 1 }, (_, index) => first + index).filter((seed) => !recorded.has(seed));
+/** The kind that a seed has unless a flag forces another one. */
+export function kindOfSeed(seed: number): SeedKind {
+  return modeOfSeed(seed, kindShares);
+}
+
+/** The seeds from `first` to `last`. Each has `kind`, or else the kind that it chooses. */
+export function seedsBetween(first: number, last: number, { kind }: { kind?: SeedKind | undefined } = {}): Seed[] {
+  return Array.from({ length: last - first + 1 }, (_, index) => first + index)
+    .map((seed) => ({ seed, kind: kind ?? kindOfSeed(seed) }));
+}
+
+/** Whether `seeds.txt` lacks this seed of this kind. The recorded seeds are played anyway. */
+export function isNew({ seed, kind }: Seed): boolean {
+  return !recordedSeeds.some((each) => each.seed === seed && each.kind === kind);
 }
 
 /** Reads lines of a number, a space and a sentence; `#` begins a comment. */

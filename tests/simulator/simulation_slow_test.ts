@@ -3,7 +3,7 @@ import { plantedBugs } from "../../lib/simulator/planted_bug.ts";
 import { type SeedKind, seedKinds } from "../../lib/simulator/seed_kinds.ts";
 import { simulate } from "../../lib/simulator/simulation.ts";
 import { assertHolds, untraced } from "./assert_holds.ts";
-import { newSeeds } from "./seeds.ts";
+import { isNew, seedsBetween } from "./seeds.ts";
 
 /** How many seeds are run here. `.ci/run --all` goes on from there. */
 const plainSeeds = 20;
@@ -17,7 +17,7 @@ const oldDiskSeeds = 50;
 const seedsToFindMax = 100;
 
 function assertAllHold(kind: SeedKind, last: number): void {
-  for (const seed of newSeeds(kind, { first: 1, last })) assertHolds(seed, kind);
+  for (const { seed } of seedsBetween(1, last, { kind }).filter(isNew)) assertHolds(seed, kind);
 }
 
 Deno.test("two runs of one seed give the same trace", () => {
