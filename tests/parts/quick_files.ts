@@ -347,7 +347,7 @@ await loadPart({
   "tests/tools/chaos/history_test.ts": () => import("../tools/chaos/history_test.ts"),
   "tests/tools/chaos/schedule_test.ts": () => import("../tools/chaos/schedule_test.ts"),
   "tests/tools/chaos/usage_test.ts": () => import("../tools/chaos/usage_test.ts"),
-  "tests/tools/ci/e2e_sample_test.ts": () => import("../tools/ci/e2e_sample_test.ts"),
+  "tests/tools/ci/lists_test.ts": () => import("../tools/ci/lists_test.ts"),
   "tests/tools/lint/circles_test.ts": () => import("../tools/lint/circles_test.ts"),
   "tests/tools/lint/plain_english_test.ts": () => import("../tools/lint/plain_english_test.ts"),
   "tests/tools/lint/plugin_test.ts": () => import("../tools/lint/plugin_test.ts"),
