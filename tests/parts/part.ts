@@ -12,8 +12,8 @@ const permissions = ["read", "write", "net=127.0.0.0/8,localhost", "env", "run",
 const testFlags = [
   ...["--no-check", "--no-prompt", "--frozen", `--config=${join(root, "deno.json")}`],
   ...permissions.map((name) => `--allow-${name}`),
-  // Collects garbage earlier than V8 would on a large machine.
-  "--v8-flags=--max-semi-space-size=8,--heap-growing-percent=50",
+  // Collects garbage earlier than V8 would on a large machine. The last two flags save CPU time.
+  "--v8-flags=--max-semi-space-size=8,--heap-growing-percent=50,--single-threaded-gc,--no-flush-bytecode",
 ];
 
 /** Settings of a {@linkcode Part}. */

@@ -124,7 +124,7 @@ const rows: readonly (readonly [inTeam: string, inOpen: string, expected: Row[1]
 ];
 
 Deno.test("each operation of S3 is for those who may use the bucket", async () => {
-  // Forms are signed in another way: `../s3/form_test.ts`.
+  // Forms are signed in another way: `../s3/form_slow_test.ts`.
   const form = "POST /BUCKET/KEY from a form";
   const names = ["GET /", form, ...rows.map(([, , , operation]) => operation)];
   assertEquals(names.sort(), [...operations.keys()].sort(), "each operation needs a row");
