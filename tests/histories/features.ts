@@ -11,7 +11,7 @@ import { operations } from "../../lib/web/s3/operations.ts";
 /** The features that need no step, each with the reason. */
 export const exemptions: Readonly<Record<string, string>> = {
   "ring server": "histories start servers with `startServer`, which this command calls",
-  "ring service": "needs systemd: `deno task test:service` plays it",
+  "ring service": "needs systemd: `.ci/service` plays it",
   "ring upgrade": "replaces the program, which a test in one process cannot do",
   "ring lab": "serves a simulation, and does not use a ring",
   "ring grade": "tests the program of a student, and does not use a ring",

@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import config from "../../deno.json" with { type: "json" };
 import { hasNoPermission } from "./permission.ts";
 
-const task = "test:all";
+const task = "test";
 const isPlain = hasNoPermission();
 
 Deno.test("the task that runs the ignored tests exists", () => {
@@ -11,6 +11,6 @@ Deno.test("the task that runs the ignored tests exists", () => {
   if (!isPlain) return;
   console.info(
     "The ignored tests need files, loopback addresses or other programs, and `deno test` " +
-      `has no permission for these. To run all tests, type: deno task ${task}`,
+      `has no permission for these. To run them, type: deno task ${task}`,
   );
 });

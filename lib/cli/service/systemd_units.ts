@@ -1,7 +1,7 @@
 /**
  * The units of systemd: for a server, for its nightly backup, and for a mirror.
  *
- * Sources: systemd.service(5), systemd.exec(5) and systemd.timer(5). `deno task test:service` runs them.
+ * Sources: systemd.service(5), systemd.exec(5) and systemd.timer(5). `.ci/service` runs them.
  */
 import { ignoring } from "../../runtime/errors.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";

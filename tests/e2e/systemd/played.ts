@@ -1,5 +1,5 @@
 /**
- * `deno task test:service`: types docs/tutorials/home.md on machines with a real systemd, and then lets years pass. The
+ * `.ci/service`: types docs/tutorials/home.md on machines with a real systemd, and then lets years pass. The
  * name of this file keeps it out of the other tests: it needs root, and takes minutes.
  */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";

@@ -1,8 +1,8 @@
 /**
- * `deno task test:engines`: the main ways through the page and the lab in Chromium, Firefox and WebKit, with real
+ * `.ci/engines`: the main ways through the page and the lab in Chromium, Firefox and WebKit, with real
  * clicks.
  *
- * The task runs this in a network of its own. The server has an address there that is no secure context, like a server
+ * That script runs this in a network of its own. The server has an address there that is no secure context, like a server
  * at home. If `SCREENSHOTS` names a folder, it gets pictures of the owner's and the guest's page at three widths.
  */
 import { assertEquals } from "@std/assert";

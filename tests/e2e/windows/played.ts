@@ -1,5 +1,5 @@
 /**
- * `deno task test:windows`: uses ring on a laptop with Windows, under Wine, beside two servers and a mirror on Linux.
+ * `.ci/windows`: uses ring on a laptop with Windows, under Wine, beside two servers and a mirror on Linux.
  *
  * The name of this file keeps it out of the other tests: it needs root, and installs 2.5 GB at its first run
  * (`wine.sh`). Wine cannot show NTFS after a power failure, access lists, virus scanners, OneDrive, PowerShell or the

@@ -1,4 +1,4 @@
-/** The decisions for Windows and macOS. `deno task test:windows` plays the whole program under Wine. */
+/** The decisions for Windows and macOS. `.ci/windows` plays the whole program under Wine. */
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { mirrorUnit } from "../../../lib/cli/service/mirror_service.ts";
 import { serviceUnit } from "../../../lib/cli/service/service.ts";

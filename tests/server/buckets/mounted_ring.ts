@@ -37,7 +37,7 @@ export interface TestStore extends RunningStore {
   readonly prefix: string;
 }
 
-/** The real store that `deno task stores` has started. */
+/** The real store that `.ci/stores` has started. */
 export const realStore: (RunningStore & { readonly name: StoreName }) | undefined = needs("env").ignore
   ? undefined
   : JSON.parse(Deno.env.get("TEST_STORE") ?? "null") ?? undefined;

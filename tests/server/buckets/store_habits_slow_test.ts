@@ -1,5 +1,5 @@
 /**
- * Mounted folders in stores that differ from Amazon S3: in their mocks, or with `deno task stores` in the real ones.
+ * Mounted folders in stores that differ from Amazon S3: in their mocks, or with `.ci/stores` in the real ones.
  */
 import { assertEquals, assertMatch } from "@std/assert";
 import type { StoreHabits } from "../../../lib/protocol/requests.ts";

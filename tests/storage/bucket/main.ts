@@ -1,4 +1,4 @@
-/** `deno task stores`: runs the tests of mounted folders against each real store that is installed. */
+/** `.ci/stores`: runs the tests of mounted folders against each real store that is installed. */
 import { isInstalled, startRealStore, storeNames } from "./real_stores.ts";
 
 const files = ["tests/server/mounts_slow_test.ts", "tests/server/buckets/store_habits_slow_test.ts"];

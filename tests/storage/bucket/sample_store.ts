@@ -1,6 +1,6 @@
 /**
  * A small store in memory, which answers as the documentation of different stores says, or as the real ones
- * do (`deno task stores`). It checks no signatures.
+ * do (`.ci/stores`). It checks no signatures.
  *
  * Sources: Amazon S3 API Reference; Backblaze, "S3-Compatible API"; Cloudflare, "S3 API compatibility".
  */

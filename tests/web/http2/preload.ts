@@ -1,5 +1,6 @@
 /**
- * Lets the tests of the web server run over HTTP/2: `deno task test:http2`. Each `ask` of `../exchange.ts` uses it then.
+ * Lets the tests of the web server run over HTTP/2: `.ci/run --all test-http2`.
+ * Each `ask` of `../exchange.ts` uses it then.
  *
  * Their servers have no TLS, so this replaces its negotiation. Tests that write the bytes of HTTP/1 themselves go on
  * doing that.
