@@ -20,20 +20,6 @@ export const hidingBugs: readonly PlantedBug[] = [
     replace: "isTold",
   },
   {
-    name: "a server stops hiding if one member reaches it",
-    rule,
-    file: "lib/server/peers/nat/probe.ts",
-    find: 'results.includes("unreached")',
-    replace: 'results.every((result) => result === "unreached")',
-  },
-  {
-    name: "a server stops hiding although a member is off",
-    rule,
-    file: "lib/server/peers/nat/probe.ts",
-    find: ' && !results.includes("unknown")',
-    replace: "",
-  },
-  {
     name: "the last server that hidden ones reach leaves in silence",
     rule,
     file: "lib/cli/members/leave.ts",

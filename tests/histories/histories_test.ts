@@ -12,11 +12,12 @@ import { smallBounds, withConstants } from "./small_bounds.ts";
 
 const permissions = needs("read", "env", "run");
 
-Deno.test("every bug can be planted, and every rule has one", needs("read"), () => {
+Deno.test("every bug can be planted, and every rule has one to three", needs("read"), () => {
   for (const bug of plantedBugs) {
     applyMutant(bug, Deno.readTextFileSync(new URL(`../../${bug.file}`, import.meta.url)));
   }
   assertEquals(new Set(plantedBugs.map(({ rule }) => rule)), new Set(Object.keys(rules)));
+  assertEquals(Object.keys(rules).filter((name) => plantedBugs.filter(({ rule }) => rule === name).length > 3), []);
 });
 
 Deno.test("every small bound is a constant of the product", needs("read"), () => {

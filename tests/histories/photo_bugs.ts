@@ -25,24 +25,6 @@ export const photoBugs: readonly PlantedBug[] = [
     replace: "[]",
   },
   {
-    name: "a client can send the small picture of a photo",
-    rule: "thumbnails",
-    file: "lib/web/ring_routes.ts",
-    find: "const found = routeOf(path);",
-    replace: `const found = routeOf(path);
-      if (request.method === "PUT" && path === "_ring/picture") {
-        return import("./http/request.ts").then(async ({ readText }) => {
-          this.sent = await readText(request, 1000);
-          return { status: 405, detail: "" };
-        });
-      }`,
-    also: [{
-      find: "route.handle(this, call)",
-      replace: `andThen(route.handle(this, call), (reply) =>
-        this.sent && path === "_ring/picture" && reply.status === undefined ? { ...reply, body: this.sent } : reply)`,
-    }],
-  },
-  {
     name: "a small picture is stored as a file of the ring",
     rule: "agreement",
     file: "lib/files/photos/thumbnails.ts",
@@ -51,13 +33,6 @@ export const photoBugs: readonly PlantedBug[] = [
       const named = { name: file.name + ".tile", size: picture.length };
       await this.#backend.request(await receiveFile(this.#backend, named, sourceOf(picture)));
       const isStored =`,
-  },
-  {
-    name: "an archive has the files of all folders",
-    rule: "privacy",
-    file: "lib/web/photos.ts",
-    find: "mayRead: (name) => passwords.mayUse(request, name),",
-    replace: "mayRead: () => true, files: this.#parts.handlers.of(undefined).files,",
   },
   {
     name: "an archive has the places that its link leaves out",

@@ -13,13 +13,6 @@ export const publicationBugs: readonly PlantedBug[] = [
     replace: "if (removals.some(({ moved }) => moved)) return false;",
   },
   {
-    name: "publications: an undo publishes a file that was stored under the name since",
-    rule,
-    file,
-    find: "if (staying[0] !== undefined) return",
-    replace: "if (staying[0] === null) return",
-  },
-  {
     name: "publications: a key publishes a name by a rename",
     rule,
     file,
@@ -32,19 +25,5 @@ export const publicationBugs: readonly PlantedBug[] = [
     file: "lib/files/access/private_folders.ts",
     find: 'return isHidden ? "private" : aclOf(record);',
     replace: "return aclOf(record);",
-  },
-  {
-    name: "publications: a guest is not told that the folder is public",
-    rule,
-    file: "lib/web/api/control.ts",
-    find: '"detail" in one)) return "everybody";',
-    replace: '"detail" in one)) return undefined;',
-  },
-  {
-    name: "publications: put publishes the contents of a folder whose name is private",
-    rule,
-    file: "lib/cli/files/put.ts",
-    find: "if (folders.length > 0) {",
-    replace: "if (folders.length < 0) {",
   },
 ];

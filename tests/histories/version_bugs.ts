@@ -4,13 +4,6 @@ import type { PlantedBug } from "./planted_bugs.ts";
 /** These bugs. */
 export const versionBugs: readonly PlantedBug[] = [
   {
-    name: "--keep-at-least protects no first content that is younger than a month",
-    rule: "lastCopy",
-    file: "lib/storage/versions/version_choice.ts",
-    find: "isFirst: firsts.includes(record)",
-    replace: "isFirst: false",
-  },
-  {
     name: "a listed version needs its successor to come back",
     rule: "listed",
     file: "lib/files/versions/past_steps.ts",

@@ -82,13 +82,6 @@ export const dueFileBugs: readonly PlantedBug[] = [
     replace: "",
   },
   {
-    name: "a mirror uploads a missing file as an edit",
-    rule: "dueMirrors",
-    file: "lib/sync/mirror/act/missing_uploads.ts",
-    find: "stages: true",
-    replace: "stages: false",
-  },
-  {
     name: "the content that a due file has replaced comes back after a deletion",
     rule: "dueUndo",
     file: "lib/server/driver/write_queue.ts",

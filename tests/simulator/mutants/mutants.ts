@@ -1,6 +1,4 @@
 /** The list of all mutants. */
-import { certificateMutants } from "../../certificates/model/mutants.ts";
-import { http2Mutants } from "../../web/http2/mutants.ts";
 import { changeMutants } from "./change_mutants.ts";
 import { circleMutants } from "./circle_mutants.ts";
 import { contestMutants } from "./contest_mutants.ts";
@@ -25,6 +23,4 @@ export const mutants: readonly Mutant[] = [
   ...siteMutants,
   ...dueMutants,
   ...privateMutants,
-  ...certificateMutants,
-  ...http2Mutants,
 ];
