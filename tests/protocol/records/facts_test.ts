@@ -7,6 +7,8 @@ const all: Required<Facts> = {
   shown: true,
   turns: [],
   ownerOnly: true,
+  opened: "01a2b1f70225-0002-4367c8d9c529ea25fdea58b16815ba61",
+  spelling: "e\u0301.txt",
   login: "0123456789ab",
   by: "::1",
   command: "m3xk2j9a0b",
