@@ -5,6 +5,7 @@
  * The file lies in the deployed folder, or in the project's folder above it, where `publish` names the site's folder.
  */
 import { dirname, join, relative, resolve, sep } from "node:path";
+import { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { isContent } from "../../files/site/documents.ts";
 import { readLines, withoutSlash } from "../../files/site/path_table.ts";
@@ -16,20 +17,24 @@ import { countText } from "../../runtime/counts.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { decodeText } from "../../runtime/text.ts";
 import { PasswordRules } from "../access/password_rules.ts";
+import type { LocalFile } from "../folder/local_files.ts";
 import { readFile, readPasswords } from "../folder/site_rule_files.ts";
 import { LocalError } from "../local_error.ts";
 import { findPublic } from "../public_places.ts";
-import type { DeployPlan } from "./deploy_plan.ts";
-import type { Observed, WantedDeploy } from "./observe.ts";
+import type { WantedDeploy } from "./observe.ts";
 import { isDeclaredOpen } from "./password_gaps.ts";
 
 const settingsName = "netlify.toml";
 
-/** A deploy that is planned. */
-interface Deploy {
-  readonly wanted: Pick<WantedDeploy, "folder" | "prefix">;
-  readonly seen: Pick<Observed, "files" | "found" | "before" | "isSite">;
-  readonly plan: Pick<DeployPlan, "deleted">;
+/** The upload of a local folder to the folder `prefix` of the ring. */
+interface FolderUpload extends Pick<WantedDeploy, "folder" | "prefix"> {
+  /** All files of the command, which may have other folders, too. */
+  readonly files: readonly LocalFile[];
+  /** The places that it makes private, and the files that it deletes. */
+  readonly places: readonly string[];
+  readonly deleted?: readonly { readonly name: string }[];
+  /** The readers of the ring's files, if the command has listed them. */
+  readonly before?: ReaderMap;
 }
 
 /** The settings of a `netlify.toml` for the live site. */
@@ -42,15 +47,14 @@ interface Settings {
 }
 
 /**
- * A warning for each `netlify.toml` of a deploy with rules that its `_redirects` and `_headers` lack.
+ * A warning for each `netlify.toml` of an upload with rules that its `_redirects` and `_headers` lack.
  *
  * @throws {LocalError} If everybody could read a file under one of its passwords.
  */
-export async function checkNetlifyRules(remote: Remote, deploy: Deploy): Promise<readonly string[]> {
-  if (!deploy.seen.isSite) return [];
-  const folder = realPathOf(deploy.wanted.folder);
+export async function checkNetlifyRules(remote: Remote, upload: FolderUpload): Promise<readonly string[]> {
+  const folder = realPathOf(upload.folder);
   const sentences: string[] = [];
-  for (const project of foldersUpFrom(folder, deploy.wanted.folder)) {
+  for (const project of foldersUpFrom(folder, upload.folder)) {
     const path = join(project, settingsName);
     const text = readText(path);
     if (text === undefined) continue;
@@ -61,7 +65,7 @@ export async function checkNetlifyRules(remote: Remote, deploy: Deploy): Promise
       sentences.push(`${quotePath(path)} is not valid TOML. The servers will ignore any rules and passwords in it`);
       continue;
     }
-    await assertProtected(remote, { ...deploy, path, names: namesUnderPasswords(settings, { deploy, folder, root }) });
+    await assertProtected(remote, { ...upload, path, names: namesUnderPasswords(settings, { upload, folder, root }) });
     const count = countLacking(settings, root);
     if (count === 0) continue;
     sentences.push(
@@ -100,12 +104,13 @@ function siteRootOf(
 /** The names in the ring of the deployed files that Netlify would ask a password for. */
 function namesUnderPasswords(
   { headers }: Settings,
-  { deploy: { seen, wanted }, folder, root }: { deploy: Deploy; folder: string; root: string },
+  { upload: { files, prefix }, folder, root }: { upload: FolderUpload; folder: string; root: string },
 ): readonly string[] {
   const patterns = headers.filter(({ fields }) => fields.includes("basic-auth")).map(({ path }) => patternOf(path));
   if (patterns.length === 0) return [];
-  return seen.files.filter(({ name }) => {
-    const local = join(folder, name.slice(wanted.prefix.length));
+  return files.filter(({ name }) => {
+    if (!name.startsWith(prefix)) return false;
+    const local = join(folder, name.slice(prefix.length));
     const addresses = addressesOf(`/${relative(root, local).replaceAll(sep, "/").normalize()}`);
     return isContent(name) && isInside(local, root) &&
       patterns.some((pattern) => addresses.some((address) => pattern.test(address)));
@@ -125,19 +130,19 @@ function patternOf(rule: string): RegExp {
 /** Throws unless each of these files is private, has a password in the ring, or has `! Basic-Auth`. */
 async function assertProtected(
   remote: Remote,
-  { seen: { files, found, before }, plan, wanted, path, names }: Deploy & { path: string; names: readonly string[] },
+  { files, places, deleted = [], path, names, ...upload }: FolderUpload & { path: string; names: readonly string[] },
 ): Promise<void> {
   if (names.length === 0) return;
-  const passwordOf = readPasswords(files);
+  const [passwordOf, before] = [readPasswords(files), upload.before ?? await findReaders(remote, upload.prefix)];
   const lacking = names.filter((name) =>
     passwordOf(name) === undefined && before.files.get(name) !== "nobody" &&
-    !found.places.some((place) => isWithin(name, place))
+    !places.some((place) => isWithin(name, place))
   );
   if (lacking.length === 0) return;
   const shown = await remote.ask((client) => findPublic(client, lacking));
-  const pending = [...plan.deleted.map(({ name }) => ({ name })), ...files];
+  const pending = [...deleted.map(({ name }) => ({ name })), ...files];
   const stored = await PasswordRules.download(remote, shown);
-  const prefix = wanted.prefix.normalize();
+  const prefix = upload.prefix.normalize();
   // A key cannot download the `_headers` above its folder, but the server has told it who reads there.
   if (before.places.get(prefix) === "password" && stored.passwordOf(prefix) === undefined) return;
   const rules = stored.after(pending);
@@ -146,9 +151,15 @@ async function assertProtected(
   throw new LocalError(
     `Nothing was changed, as the servers ignore the passwords in ${quotePath(path)}, and everybody could read these ` +
       `files${namesText(open)}. Write each path with its Basic-Auth into ${
-        quotePath(join(wanted.folder, headersName))
+        quotePath(join(upload.folder, headersName))
       }. To make the files public, take the passwords out of ${settingsName}`,
   );
+}
+
+async function findReaders(remote: Remote, prefix: string): Promise<ReaderMap> {
+  const readers = new ReaderMap();
+  await remote.ask((client) => Array.fromAsync(client.list(prefix, { readers })));
+  return readers;
 }
 
 /** How many rules are not repeated in the `_redirects` and `_headers` of the folder `root`. */

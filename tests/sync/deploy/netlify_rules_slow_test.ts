@@ -110,3 +110,18 @@ testAsOwner("a deploy finds the netlify.toml above a link to the site's folder",
   Deno.symlinkSync(owner.path("web/dist"), owner.path("project/out"));
   await assertRefused(owner, "~/project/out");
 });
+
+testAsOwner("put refuses the pages under a password of a netlify.toml, unless they are protected", async (owner) => {
+  saveProject(owner, { "web/netlify.toml": publish("dist") + members + redirect, "web/photos/members/a.jpg": "a" });
+  for (const words of ["~/web/dist/ --to www/", "~/web/dist/members --to www/", "~/web --to www/ --dry-run"]) {
+    await assertRejects(() => owner.run(`put ${words}`), LocalError, "ignore the passwords");
+  }
+  assertEquals(await owner.names(), []);
+  const assertPasses = async (words: string) => {
+    const { output, exitCode } = await owner.run(`put ${words}`);
+    assertEquals([exitCode, /will ignore/.test(output)], [0, false], output);
+  };
+  for (const words of ["~/web/dist --to drafts/", "~/web/photos --to www/"]) await assertPasses(words);
+  owner.save({ "web/dist/_headers": own });
+  for (const words of ["~/web/dist/ --to www/", "~/web/dist/members --to www/"]) await assertPasses(words);
+});
