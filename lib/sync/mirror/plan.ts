@@ -44,7 +44,7 @@ export interface Entry {
     readonly sha256: string;
     readonly modified: number;
     readonly isExecutable?: boolean;
-    readonly isClosed?: boolean;
+    readonly hasClosedMode?: boolean;
     readonly chmod?: Chmod | undefined;
   } | undefined;
   /** The file when both sides were equal last; without a hash, it was deleted then. */
@@ -275,7 +275,8 @@ function decideStep(entry: Entry, copied: Stamp): Step | undefined {
         : { ...put, from: name };
     }
     if (opens || chmod === "closes") return { ...put, from: name };
-    if (synced?.sha256 !== undefined && findRingChmod(remote, synced) === (local?.isClosed ? "opens" : "closes")) {
+    // A closed folder is not enough for a marked file: the `chmod` that opens the folder would open the file everywhere.
+    if (synced?.sha256 !== undefined && findRingChmod(remote, synced) === (local?.hasClosedMode ? "opens" : "closes")) {
       return { type: "get", name, sha256: here, record: remote };
     }
     const isNoted = synced === undefined

@@ -101,6 +101,53 @@ testAsOwner("a chmod for a group opens nothing elsewhere, but a later one for al
   }
 });
 
+testAsOwner("a folder that is closed and opened again opens no file that was closed by itself", async (owner) => {
+  await using mirrors = await mirrorsWith(owner, { "a/in/key": "600", "a/in/tax": "644", "a/in/film": "644" });
+  saveByRenaming(owner, "b/in/key", "a/in/key");
+  await mirrors.pass(20_000);
+  for (const modes of [{ "b/in": "700" }, { "a/in/tax": "644" }] as const) {
+    chmod(owner, modes);
+    await mirrors.pass(20_000);
+  }
+  chmod(owner, { "a/in/tax": "600" });
+  await mirrors.pass(20_000);
+  await assertAtRest(mirrors);
+  chmod(owner, { "b/in": "755" });
+  await mirrors.pass(20_000);
+  assertModes(owner, { "a/in/key": "600", "a/in/tax": "600", "b/in/tax": "600", "a/in/film": "644" });
+  await assertAtRest(mirrors);
+});
+
+testAsOwner(
+  "a computer with the umask 077 closes its new files elsewhere, but not those that it edits",
+  async (owner) => {
+    await using mirrors = await PlayedMirrors.start(owner, privateMirror);
+    // The real umask is that of all tests in the process.
+    using _ = replaceMethod(Deno, "openSync", (open) => (path, options) => {
+      const isInB = `${path}`.startsWith(mirrors.b.folder.root) && options?.createNew;
+      return open(path, isInB ? { ...options, mode: 0o600 } : options);
+    });
+    owner.save({ ...manyTexts("a/many", 70), "a/list": "milk", "a/in/plan": "plan" });
+    await mirrors.pass(20_000);
+    owner.save({ "a/list": "tea" });
+    type(owner, "mv in moved");
+    await mirrors.pass(20_000);
+    Deno.renameSync(owner.path("b/many/1.txt"), owner.path("b/one"));
+    await mirrors.pass(20_000);
+    save(owner, { "b/many/0.txt": "600", "b/one": "600", "b/list": "600", "b/moved/plan": "600", "b/new": "600" }, "b");
+    await mirrors.pass(20_000);
+    mirrors.assertTexts({ "a/many/0.txt": "b", "a/one": "b", "a/list": "b", "a/moved/plan": "b" });
+    assertModes(owner, {
+      "a/many/0.txt": "644",
+      "a/one": "644",
+      "a/list": "644",
+      "a/moved/plan": "644",
+      "a/new": "600",
+    });
+    await assertAtRest(mirrors);
+  },
+);
+
 testAsOwner("a chmod arrives together with an edit, and keeps a file executable", async (owner) => {
   await using mirrors = await mirrorsWith(owner, { "a/key": "644", "a/run": "700" });
   save(owner, { "a/key": "600", "a/run": "755" }, "edited");

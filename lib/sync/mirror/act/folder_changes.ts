@@ -11,7 +11,7 @@ import { type FileRecord, inlineBytesMax } from "../../../ring/file_record.ts";
 import { numberText, sizeText } from "../../../runtime/counts.ts";
 import { forEachInTurns, Turns } from "../../../runtime/turn.ts";
 import { writeAllSync } from "../../../runtime/write_all.ts";
-import { findOwnerOnly } from "../../folder/owner_only.ts";
+import { findOwnerOnly, isOwnerOnly } from "../../folder/owner_only.ts";
 import { hashFile } from "../../folder/read_file.ts";
 import { exists } from "../../folder/write_file.ts";
 import { LocalError, localFailure } from "../../local_error.ts";
@@ -25,7 +25,7 @@ import { RenamedFolders } from "../folders/renamed_folders.ts";
 import { planFollowing } from "../folders/renamed_here.ts";
 import type { Planned } from "../mirror.ts";
 import type { Bookkeeping, Contents, MirrorParts } from "../note/bookkeeping.ts";
-import { type FileFacts, type SyncedFile, unknownChangeTime } from "../note/state.ts";
+import { closedOnlyHere, type FileFacts, type SyncedFile, unknownChangeTime } from "../note/state.ts";
 import { factsOf, findChmod } from "../notice/local_tree.ts";
 import { askEach } from "../observe/ring_versions.ts";
 import { type Erase, findRingChmod, type FolderStep, type Get, isExecutable } from "../plan.ts";
@@ -61,6 +61,8 @@ interface Placing {
 interface GotMode extends ModeOrder {
   /** Whether the file was closed here, and that has yet to be sent. */
   readonly hasUnsentChmod: boolean;
+  /** Whether neither the ring nor the user has chosen the mode, if that is a closed one. */
+  readonly isByUmask: boolean;
 }
 
 /** A step, and the content that has arrived for it. */
@@ -104,10 +106,8 @@ export class FolderChanges {
   /** Closes the edited files that were closed in the ring meanwhile. Their puts replace the records that say so. */
   async closeEdited({ plan, entries, contents }: Planned): Promise<void> {
     const { remote, writer } = this.#parts;
-    const closed = entries.flatMap(({ name, remote: record, synced = { stamp: "" } }) =>
-      record && contents.get(name)?.closedInode === "" && findRingChmod(record, synced) === "closes"
-        ? { name, record }
-        : []
+    const closed = entries.flatMap(({ name, local, remote: record, synced = { stamp: "" } }) =>
+      record && local?.hasClosedMode === false && findRingChmod(record, synced) === "closes" ? { name, record } : []
     );
     if (closed.length === 0) return;
     const puts = new Set(plan.ring.map(({ name }) => name));
@@ -298,7 +298,9 @@ export class FolderChanges {
     }
     const synced = new Map<string, SyncedFile>();
     for (const [{ name, record, record: { sha256, stamp } }, info] of added) {
-      const mode = { isExecutable: isExecutable(record), closedInode: tree.closedInodeOf(name, info) };
+      const isByUmask = isOwnerOnly(info) && !ownerOnly.has(record.name);
+      const closedInode = isByUmask ? closedOnlyHere : tree.closedInodeOf(name, info);
+      const mode = { isExecutable: isExecutable(record), closedInode };
       synced.set(name, { sha256, stamp, facts: factsOf(info), ...mode, isOwn: false });
     }
     this.#books.noteNewFolder(name, synced);
@@ -429,6 +431,7 @@ export class FolderChanges {
       opens: !closes && Boolean(found?.closedInode) && synced !== undefined &&
         findRingChmod(record, synced) === "opens",
       hasUnsentChmod: closes === true && !isOwnerOnly,
+      isByUmask: !isOwnerOnly && (found === undefined || synced?.closedInode === closedOnlyHere),
     };
   }
 
@@ -447,11 +450,12 @@ export class FolderChanges {
   }
 
   /** Notes that the folder has the file of the ring, and prints it. */
-  #handleGot(step: Get, { facts, hasUnsentChmod }: GotMode & { readonly facts: FileFacts }): true {
+  #handleGot(step: Get, { facts, hasUnsentChmod, isByUmask }: GotMode & { readonly facts: FileFacts }): true {
     const { report, state, tree } = this.#parts;
     const { name, record, keep } = step;
     const wasOwn = state.findFile(name)?.isOwn === true;
-    const closedInode = hasUnsentChmod ? "" : tree.findFile(name)?.closedInode;
+    const found = tree.findFile(name);
+    const closedInode = hasUnsentChmod ? "" : isByUmask && found?.hasClosedMode ? closedOnlyHere : found?.closedInode;
     const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), closedInode, isOwn: false };
     this.#books.noteReceived(step, file);
     report.printFile(gotText(step));

@@ -3,19 +3,24 @@ import { extname } from "node:path";
 import type { RingClient } from "../../../client/client.ts";
 import { optional } from "../../../protocol/field.ts";
 import { storedContentType } from "../../../protocol/records/content_type.ts";
-import { withFacts } from "../../../protocol/records/facts.ts";
+import { factOf, withFacts } from "../../../protocol/records/facts.ts";
 import { factsWithoutOrigin } from "../../../protocol/records/origin.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { Turns } from "../../../runtime/turn.ts";
 import type { Deletion, FileFields, Step, Upload } from "../../send/step.ts";
 import { FolderIdentities } from "../folders/folder_identity.ts";
 import type { Content, Contents, MirrorParts } from "../note/bookkeeping.ts";
+import { closedOnlyHere } from "../note/state.ts";
 import { askEach } from "../observe/ring_versions.ts";
 import type { Put, RingStep } from "../plan.ts";
 import type { KeptContents } from "./kept_contents.ts";
 
-/** The steps for `send`, each with the steps of the plan that it carries out. */
-export type SentSteps = ReadonlyMap<Step, readonly RingStep[]>;
+export interface SentSteps {
+  /** The steps for `send`, each with the steps of the plan that it carries out. */
+  readonly sent: ReadonlyMap<Step, readonly RingStep[]>;
+  /** The files whose state gets {@linkcode closedOnlyHere}. */
+  readonly onlyHere: ReadonlySet<string>;
+}
 
 /** Makes the steps for `send`. Moved files come first, and deletions last. */
 export async function stepsToSend(
@@ -25,7 +30,7 @@ export async function stepsToSend(
     readonly kept: KeptContents;
   },
 ): Promise<SentSteps> {
-  const { ring, state } = parts;
+  const { ring, state, tree } = parts;
   const puts = steps.filter((step) => step.type === "put");
   const removals = new Map(steps.flatMap((step) => step.type === "remove" ? [[step.name, step]] : []));
   const folders = new FolderIdentities(parts);
@@ -40,6 +45,7 @@ export async function stepsToSend(
   const removed = new Set(removals.keys());
   const moves = new Map<Step, readonly RingStep[]>();
   const others = new Map<Step, readonly RingStep[]>();
+  const onlyHere = new Set<string>();
   const turns = new Turns();
   for (const put of puts) {
     if (turns.isOver) await turns.share();
@@ -53,7 +59,10 @@ export async function stepsToSend(
     const upload = uploadOf(put.name, { ...parts, content });
     const body = kept.find(put.name, sha256);
     // A file that is moved, or gets another executable bit, keeps its mark or its lack of one, unless it was open.
-    const closes = upload.isOwnerOnly && !(source && state.findFile(put.from ?? "")?.closedInode);
+    const before = source && state.findFile(put.from ?? "")?.closedInode;
+    const closes = upload.isOwnerOnly && !before;
+    const isMarkedCopy = closes && source && factOf(source, "ownerOnly") && !tree.findFile(put.name)?.hasClosedMode;
+    if (isMarkedCopy || (before === closedOnlyHere && content.closedInode)) onlyHere.add(put.name);
     const fields = fieldsOf(put, { source, upload: { ...upload, isOwnerOnly: closes } });
     const base = {
       name: upload.name,
@@ -79,7 +88,7 @@ export async function stepsToSend(
   }
   const facts = removals.size === 0 ? undefined : folders.factsOfLast(removed);
   for (const removal of removals.values()) others.set(deletionFor(removal, facts?.get(removal.name)), [removal]);
-  return new Map([...moves, ...others]);
+  return { sent: new Map([...moves, ...others]), onlyHere };
 }
 
 /** The steps for the server's verdict in a dry run. They have only the names, and the old names of moved files. */
@@ -111,7 +120,7 @@ export function uploadOf(
     path: tree.pathOf(name),
     size: facts.size,
     // The file may have been closed since the plan.
-    isOwnerOnly: Boolean(tree.findFile(name)?.closedInode ?? closedInode),
+    isOwnerOnly: closedInode !== closedOnlyHere && Boolean(tree.findFile(name)?.closedInode ?? closedInode),
     mirrored: {},
     expected: { sha256, isUnchanged: () => tree.isUnchanged(name, facts) },
   };

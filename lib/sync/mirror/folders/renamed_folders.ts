@@ -27,7 +27,7 @@ import { shellWord } from "../../words.ts";
 import type { Planned } from "../mirror.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { emptiedMin } from "../note/evidence.ts";
-import { unknownChangeTime } from "../note/state.ts";
+import { closedOnlyHere, unknownChangeTime } from "../note/state.ts";
 import { internalFolder } from "../notice/local_tree.ts";
 import { type Entry, findRingChmod, type FolderStep, isExecutable, type RingStep } from "../plan.ts";
 import { findRepository } from "../report/left_repositories.ts";
@@ -187,7 +187,10 @@ export class RenamedFolders {
     const facts = isSaved ? { ...synced.facts, changed: unknownChangeTime } : synced.facts;
     const { sha256, isExecutable, isOwn } = synced;
     // A change of the mode by the ring follows as a step. So does a `chmod` here that has closed the file.
-    const closedInode = changedAt !== undefined && synced.closedInode === "" ? "" : tree.findFile(to)?.closedInode;
+    const found = tree.findFile(to);
+    const isUnsent = changedAt !== undefined && synced.closedInode === "";
+    const isOnlyHere = synced.closedInode === closedOnlyHere && found?.closedInode;
+    const closedInode = isUnsent ? "" : isOnlyHere ? closedOnlyHere : found?.closedInode;
     const newest = ring.changed.get(to);
     const changesMode = newest && closedInode !== undefined &&
       findRingChmod(newest, synced) === (closedInode ? "opens" : "closes");

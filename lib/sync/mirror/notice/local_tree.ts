@@ -11,7 +11,7 @@ import { system } from "../../../runtime/system/system.ts";
 import { infoOf } from "../../folder/folder_survey.ts";
 import { isOwnerOnly, readerBits, readersOf } from "../../folder/owner_only.ts";
 import { isMissing, LocalError, localFailure } from "../../local_error.ts";
-import { type FileFacts, isSameFile, sizeAndDate, type SyncedFile } from "../note/state.ts";
+import { closedOnlyHere, type FileFacts, isSameFile, sizeAndDate, type SyncedFile } from "../note/state.ts";
 import type { Chmod } from "../plan.ts";
 
 /** The folder for the state, and for files that are being downloaded or were just replaced. */
@@ -25,6 +25,8 @@ export interface FoundFile {
   readonly isExecutable: boolean | undefined;
   /** Its inode if only its owner may read it (`owner_only.ts`), or else empty; `undefined` on such a disk, too. */
   readonly closedInode: string | undefined;
+  /** Whether its own mode closes it, whatever its folders allow. */
+  readonly hasClosedMode: boolean;
   /** Whether all users may read it, and not only a group. */
   readonly isForAll: boolean;
   readonly inode: string;
@@ -113,8 +115,8 @@ export class LocalTree {
         const [real, probed] = [factsOf(info), this.#probed.get(name)];
         const facts = probed && isSameFile(real, probed.real) ? probed.before : real;
         const isForAll = (readersOf(info) & this.#readersAbove(name) & readerBits.others) !== 0;
-        const closedInode = this.closedInodeOf(name, info);
-        return { type: "file", facts, isExecutable, closedInode, isForAll, inode: inodeOf(info) };
+        const [closedInode, hasClosedMode] = [this.closedInodeOf(name, info), isOwnerOnly(info)];
+        return { type: "file", facts, isExecutable, closedInode, hasClosedMode, isForAll, inode: inodeOf(info) };
       }
       if (!info.isDirectory) return { type: "link" };
       // The files of another disk would count as deleted whenever it is not mounted.
@@ -291,5 +293,6 @@ export function findChmod(
 /** The `closedInode` for the state. It stays while a file is opened only to a group, so that a later `chmod` counts. */
 export function nextClosedInode(found: FoundFile, synced: SyncedFile | undefined): string | undefined {
   const { closedInode, isForAll, inode } = found;
+  if (closedInode && synced?.closedInode === closedOnlyHere) return closedOnlyHere;
   return closedInode === "" && !isForAll && synced?.closedInode === inode ? inode : closedInode;
 }

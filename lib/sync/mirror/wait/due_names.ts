@@ -276,8 +276,8 @@ export class DueNames {
     // A file that is renamed during its upload stays private only if the state has its old name.
     if (turn.leaving.has(sha256)) return unsettled(name, untilEvent);
     turn.contents.set(name, { ...content, closedInode: nextClosedInode(found, synced) });
-    const [isClosed, chmod] = [Boolean(found.closedInode), synced && findChmod(found, synced)];
-    const local = { sha256, modified: facts.modified, isExecutable, isClosed, chmod };
+    const [hasClosedMode, chmod] = [found.hasClosedMode, synced && findChmod(found, synced)];
+    const local = { sha256, modified: facts.modified, isExecutable, hasClosedMode, chmod };
     return { type: "ready", name, entry: { name, local, remote, synced: entry.synced }, before: synced?.facts };
   }
 
