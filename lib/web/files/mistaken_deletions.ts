@@ -7,6 +7,8 @@
  * 2. A list can spell an accent in another form of Unicode than the client (`lib/files/access/spellings.ts`). lftp misses its
  *    name there, writes it, and then deletes the listed one, which is the same file or folder. This deletion succeeds
  *    and does nothing. Finder deletes by the name that it has written.
+ *
+ * `moves_to_itself.ts` recognises another kind, which follows no write.
  */
 import { isAscii } from "../../files/file_request.ts";
 import { folderAbove, foldersAbove } from "../../protocol/records/name.ts";
