@@ -22,6 +22,7 @@ interface Upload {
 /**
  * Makes an upload, and checks the lists afterwards. WebDAV keeps the spelling of an existing file, and takes that of a
  * new one. S3 takes that of each of its uploads, and keeps the file if `aws s3 sync --delete` deletes the other key.
+ * Other uploads keep the key.
  */
 export async function checkSpellings(
   actor: Actor,
@@ -30,6 +31,7 @@ export async function checkSpellings(
   const other = otherSpellingOf(name);
   if (other === name || name.startsWith(mountedFolder)) return await upload();
   const before = await nameListed(actor, name);
+  const key = before === undefined || isS3 ? undefined : await keyListed(actor, name);
   const result = await upload();
   if (!result.isOk) return result;
   const wrongSpellings: string[] = [];
@@ -42,7 +44,7 @@ export async function checkSpellings(
   if (isS3) {
     compare("S3", { listed: await keyListed(actor, name), due: name });
     await actor.s3("delete-object", { method: "DELETE", name: other });
-  }
+  } else if (key !== undefined) compare("S3", { listed: await keyListed(actor, name), due: key });
   return { ...result, wrongSpellings };
 }
 

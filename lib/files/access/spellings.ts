@@ -9,14 +9,15 @@ import { isMarker } from "../../protocol/internal_files/marker.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { movedTo } from "../../protocol/records/move.ts";
 import { folderAbove, isInternalFile } from "../../protocol/records/name.ts";
-import { exists } from "../../ring/file_record.ts";
+import { exists, type FileRecord } from "../../ring/file_record.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
+import { type KeyRecords, withListedKey } from "./listed_keys.ts";
 import { isTooLong } from "./permission.ts";
 import { recordOfName } from "./put_by.ts";
-import type { FileChange, Files, WriteRequest } from "../backend.ts";
+import type { FileChange, Files, NameOptions, WriteRequest } from "../backend.ts";
 import { isAscii } from "../file_request.ts";
 
-type Records = Pick<Files, "look" | "past" | "folderOf">;
+type Records = Pick<Files, "look" | "past" | "folderOf"> & KeyRecords;
 
 /** The last part of the name of a file or a marker, as it was uploaded. */
 export function spellingOf(record: { readonly name: string; readonly more?: string | undefined }): string {
@@ -34,18 +35,19 @@ export function spelledAs<Line extends { readonly more?: string }>(line: Line, n
   return isTooLong({ more }) ? line : { ...line, more };
 }
 
-/** A single write, with the spelling that its record gets. */
-export function requestWithSpelling(backend: Records, ask: WriteRequest): WriteRequest {
+/** A single write, with the spelling and the key that its record gets. */
+export function requestWithSpelling(backend: Records, ask: WriteRequest, options?: NameOptions): WriteRequest {
   if (ask.type !== "PUT") return ask;
-  const { more } = withSpelling(backend, { ...ask, name: ask.item });
+  const line = withSpelling(backend, { ...ask, name: ask.item });
+  const { more } = options?.setsKey ? line : withKey(backend, line);
   return more === undefined || more === ask.more ? ask : { ...ask, more };
 }
 
-/** The lines of a change, with the spellings that their records get. */
+/** The lines of a change, with the spellings and the keys that their records get. */
 export async function withSpellings(backend: Records, lines: readonly FileChange[]): Promise<readonly FileChange[]> {
   const spelled: FileChange[] = [];
   await forEachInTurns(lines, (line) => {
-    spelled.push(withSpelling(backend, line));
+    spelled.push(withKey(backend, withSpelling(backend, line)));
   });
   return spelled;
 }
@@ -55,10 +57,7 @@ function withSpelling(backend: Records, line: FileChange): FileChange {
   if (line.sha256 === undefined || (isInternalFile(name) && !isMarker(name))) return line;
   if (isAscii(lastPartOf(name))) return spelledAs(line, name);
   if (!backend.folderOf(name).hasRecords) return line;
-  const here = backend.look(name);
-  // An editor saves by moving the old file away, or by moving a new one to its name.
-  const isSave = movedTo(here) !== undefined || line.source !== undefined;
-  const before = exists(here) || isSave ? recordOfName(backend, here) : undefined;
+  const before = fileBefore(backend, line);
   if (before !== undefined) return spelledAs(line, spellingOf(before));
   // A folder exists without a marker, too. One that only gets a permission is not new.
   const isNew = !isMarker(name) || (line.replaces === "" && factOf(line, "acl") === undefined);
@@ -66,6 +65,21 @@ function withSpelling(backend: Records, line: FileChange): FileChange {
   // S3 has composed the name already.
   const key = lastPartOf(factOf(line, "key") ?? "");
   return spelledAs(line, key.normalize() === lastPartOf(name) ? key : spellingOf(line));
+}
+
+function withKey(backend: Records, line: FileChange): FileChange {
+  // A moved file loses the key of its old name. After a move back, only some files of a folder would have one.
+  if (line.sha256 === undefined || (isAscii(line.name) && factOf(line, "key") === undefined)) return line;
+  if (!backend.folderOf(line.name).hasRecords) return line;
+  return withListedKey(backend, line, fileBefore(backend, line));
+}
+
+/** The file that a line edits. */
+function fileBefore(backend: Records, line: FileChange): FileRecord | undefined {
+  const here = backend.look(line.name);
+  // An editor saves by moving the old file away, or by moving a new one to its name.
+  const isSave = movedTo(here) !== undefined || line.source !== undefined;
+  return exists(here) || isSave ? recordOfName(backend, here) : undefined;
 }
 
 function lastPartOf(name: string): string {
