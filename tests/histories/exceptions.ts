@@ -28,7 +28,7 @@ const aboutFiles = {
   /**
    * Nobody knows whether a file is a guest's or a deploy's: it was in a bucket, or two writers had the same content.
    */
-  either: "A mounted bucket does not record who uploaded a file",
+  either: "A mounted bucket records no uploader",
   equalUpload: "Identical files are not stored again, and files that you choose together never replace each other.",
   sparedInSite: "In the site folder, it keeps the folders of other deploys (`--to www/docs/`), mounts and mirrors.",
   sparedElsewhere:
@@ -78,7 +78,7 @@ const aboutMirrors = {
   openDatabase: "It moves with a renamed folder; any other change from the ring is stuck until it is closed.",
   heldBack:
     "So the mirror holds back the new files that appear while something private is missing, or within an hour after.",
-  openedFolder: "If somebody makes the folder public later, uploads stop until it is private again.",
+  openedFolder: "uploads nothing while it is public",
   goneFolder:
     "If the mirrored folder itself is renamed or deleted in the ring, the mirror keeps its files, and prints how to continue.",
 } as const;

@@ -378,7 +378,7 @@ export const rules = {
   /** A mirror says that it is equal with the ring only when that is true. */
   equal: ({ mirrors }: Evidence) => mirrors?.unequal ?? [],
 
-  /** What only its owner can read stays so on every machine, until a `chmod` opens it (`mirrors/closed_file.ts`). */
+  /** A closed file stays closed on every machine, until a `chmod` opens it (`mirrors/closed_file.ts`). */
   modes: ({ mirrors }: Evidence) => mirrors?.wrongModes ?? [],
 
   /** No answer has status 500, no command ends with an internal error, and no server stops by itself. */

@@ -144,9 +144,10 @@ Uploads
   but it stops the deploy of a site.
   System files (.DS_Store, Thumbs.db, *~) are excluded, and those that .ringignore lists
   by the rules of .gitignore. Where visitors or guests can read them, so are secrets
-  (.env, private keys), .git and other hidden files, unless a link hides them anyway. --all
-  uploads them too, but never the data of ring servers or the secret file of this command.
-  An upload is done when every server has the file. That may take longer than --timeout.
+  (.env, private keys), .git and other hidden files, unless a link hides them anyway.
+  --all uploads them too, but never the data of ring servers or the secret file of this
+  command. An upload is done when every server has the file. That may take longer than
+  --timeout.
 `;
 
 /** The exit codes, for the help. */

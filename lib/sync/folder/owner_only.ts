@@ -25,7 +25,7 @@ export const setgidBit = 0o2000;
 /** The bits of {@linkcode readersOf}. */
 export const readerBits = { nobody: 0, others: 0o004, all: 0o044 } as const;
 
-/** Who besides its owner may read a file, or enter a folder: the bits that let the group and others read. */
+/** The readers of a file, or of the files in a folder, besides the owner: the bits that let the group and others read. */
 export function readersOf({ mode, isDirectory }: Pick<Deno.FileInfo, "mode" | "isDirectory">): number {
   if (!system.hasModes || mode === null) return readerBits.all;
   return (isDirectory ? mode << 2 : mode) & readerBits.all;
