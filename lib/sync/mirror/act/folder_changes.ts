@@ -61,7 +61,7 @@ interface Placing {
 interface GotMode extends ModeOrder {
   /** Whether the file was closed here, and that has yet to be sent. */
   readonly hasUnsentChmod: boolean;
-  /** Whether neither the ring nor the user has chosen the mode, if that is a closed one. */
+  /** Whether only the umask, or a default ACL, can have closed the file. */
   readonly isByUmask: boolean;
 }
 
@@ -103,7 +103,7 @@ export class FolderChanges {
     );
   }
 
-  /** Closes the edited files that were closed in the ring meanwhile. Their puts replace the records that say so. */
+  /** Applies a `chmod` from another computer to the files that were edited here. Their uploads would skip it. */
   async closeEdited({ plan, entries, contents }: Planned): Promise<void> {
     const { remote, writer } = this.#parts;
     const closed = entries.flatMap(({ name, local, remote: record, synced = { stamp: "" } }) =>
@@ -290,6 +290,7 @@ export class FolderChanges {
       });
       if (this.#books.flushing !== undefined) await this.#books.flushing;
       if (!folder.isThere || writer.makeFolders(name) !== undefined || !staged.place()) return false;
+      // Reads the mode of the folder for `closedInodeOf`.
       tree.look(name);
     } catch (error) {
       // The files are placed one by one, which reports the error.

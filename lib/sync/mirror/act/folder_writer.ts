@@ -3,7 +3,7 @@
  * lost.
  *
  * 1. A new file is written in `.ring/tmp`, and then renamed, if its destination is still as the plan expects. It is
- *    created beside its destination, and moved while it is empty: only so does it get the default ACL of that folder.
+ *    first created empty in its destination's folder, so that it inherits the default ACL.
  * 2. A file leaves the folder only through one gate, `#giveUp`, which has to be told where else its content is.
  * 3. If the ring has it (`proofs.ts`), or another file here, it stays in `.ring/tmp` for some seconds, as a program may
  *    still have it open.
