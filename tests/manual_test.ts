@@ -4,7 +4,7 @@ import { moveFiles } from "../lib/cli/files/move.ts";
 import { encodeReference } from "../lib/protocol/records/name.ts";
 import { formatInvitation } from "../lib/protocol/wire/invitation.ts";
 import { Secret } from "../lib/protocol/wire/secret.ts";
-import { listBackups } from "../lib/sync/backup/kept_backups.ts";
+import { listBackups } from "../lib/features/backup/kept_backups.ts";
 import { Owner, testAsOwner } from "./cli/owner.ts";
 import { parseWords } from "./cli/parse.ts";
 import { ip, Ring } from "./server/ring.ts";

@@ -136,7 +136,7 @@ const notes = [
   "lib/ring/DESIGN.md",
   "lib/server/BOUNDS.md",
   "lib/storage/DESIGN.md",
-  "lib/sync/mirror/DESIGN.md",
+  "lib/features/mirror/DESIGN.md",
   "lib/web/ROUTES.md",
   "tests/README.md",
   "tests/histories/README.md",

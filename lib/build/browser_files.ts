@@ -14,7 +14,7 @@ import pageCss from "../page/page.css" with { type: "text" };
 import ringCss from "../page/servers/ring.css" with { type: "text" };
 import filesCss from "../page/files/files.css" with { type: "text" };
 import previewCss from "../page/files/preview.css" with { type: "text" };
-import photosCss from "../page/photos/photos.css" with { type: "text" };
+import photosCss from "../features/photos/page/photos.css" with { type: "text" };
 import trashCss from "../page/trash/trash.css" with { type: "text" };
 import historyCss from "../page/history/history.css" with { type: "text" };
 import serversCss from "../page/servers/servers.css" with { type: "text" };

@@ -1,7 +1,7 @@
 /** Makes the reference of all commands and flags in the manual, from the table of commands: `deno task reference`. */
 import { manualOf, type Row, subcommandsOf } from "../cli/command.ts";
 import { commandGroups, commands } from "../cli/commands.ts";
-import { connectionFlags, outputFlags, ringNote } from "../cli/flags/common_flags.ts";
+import { connectionFlags, outputFlags, ringNote } from "../cli/connection/common_flags.ts";
 import { flagText, type Manual, wrap } from "../cli/flags/help.ts";
 import type { Flag } from "../cli/flags/parse_flags.ts";
 

@@ -1,7 +1,7 @@
 /** Makes the man page, `ring(1)`, from the tables of commands and flags. */
 import { manualOf } from "../cli/command.ts";
 import { commands } from "../cli/commands.ts";
-import { ringGroups } from "../cli/flags/common_flags.ts";
+import { ringGroups } from "../cli/connection/common_flags.ts";
 import { flagText, introductionOf, type Manual } from "../cli/flags/help.ts";
 import { type Flag, flagsOf } from "../cli/flags/parse_flags.ts";
 import { overview, summary, version } from "../cli/overview.ts";

@@ -63,7 +63,7 @@ function commonFlagsOn({ fileRoots, variables }: System, { hasStartScript = true
     `--allow-sys=statfs,hostname,systemMemoryInfo,networkInterfaces,uid${hasStartScript ? "" : ",homedir"}`,
     // For datagrams to systemd.
     "--unstable-net",
-    // For HTTP/2. The compiled file ignores it (`lib/web/http2/connection.ts`).
+    // For HTTP/2. The compiled file ignores it (`lib/web/http/http2/connection.ts`).
     "--unstable-no-legacy-abort",
     "--no-remote",
     "--no-prompt",

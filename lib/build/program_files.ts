@@ -1,7 +1,7 @@
 /** The files of the program. Every form contains the same ones: the npm package, the images, and both executables. */
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { findPackagedWasm } from "../files/photos/thumbnail_program.ts";
+import { findPackagedWasm } from "../features/photos/thumbnails/thumbnail_program.ts";
 import type { BuiltReach } from "../cli/start/reach.ts";
 import type { BundleForm } from "../cli/start/start.ts";
 import { withBrowserFiles } from "./browser_files.ts";
@@ -34,11 +34,11 @@ export function makeProgramFiles(built: BuiltReach, form: BundleForm = "script")
 }
 
 /**
- * Makes the worker that draws thumbnails (`lib/files/photos/thumbnail_program.ts`), and its WebAssembly.
+ * Makes the worker that draws thumbnails (`lib/features/photos/thumbnails/thumbnail_program.ts`), and its WebAssembly.
  * `deno compile` would take a file that ends with `.wasm` for a module.
  */
 async function makeThumbnailFiles(): Promise<ProgramFiles> {
-  const worker = fileURLToPath(new URL("../files/photos/thumbnail_worker.ts", import.meta.url));
+  const worker = fileURLToPath(new URL("../features/photos/thumbnails/thumbnail_worker.ts", import.meta.url));
   const bundle = await readOutput((output) => bundleProgram({ main: worker, output }));
   const wasm = findPackagedWasm();
   return new Map([

@@ -9,7 +9,7 @@ import {
   readCommonSettings,
   ringGroups,
   ringNote,
-} from "./flags/common_flags.ts";
+} from "./connection/common_flags.ts";
 import type { Manual } from "./flags/help.ts";
 import {
   type Flag,

@@ -60,7 +60,7 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
     name: "backup",
     synonyms: ["dump", "export", "snapshot", "archive"],
     help: "back up the ring to a folder: download changes, delete other files",
-    load: async () => (await import("./history/backup.ts")).backupCommand,
+    load: async () => (await import("../features/backup/cli/backup.ts")).backupCommand,
   }, {
     name: "list",
     synonyms: ["ls", "files"],
@@ -71,7 +71,7 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
     name: "mirror",
     synonyms: ["dropbox"],
     help: "sync a folder with the ring continuously, in both directions",
-    load: async () => (await import("./mirror/mirror.ts")).mirrorCommand,
+    load: async () => (await import("../features/mirror/cli/mirror.ts")).mirrorCommand,
   }],
   "Within the ring": [{
     name: "delete",
@@ -87,12 +87,12 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
     name: "mount",
     synonyms: ["bucket", "s3"],
     help: "store a folder in an external S3 bucket",
-    load: async () => (await import("./files/mount.ts")).mountCommand,
+    load: async () => (await import("../features/buckets/cli/mount.ts")).mountCommand,
   }, {
     name: "unmount",
     synonyms: ["umount"],
     help: "remove a mounted folder from the ring; its files stay in the bucket",
-    load: async () => (await import("./files/mount.ts")).unmountCommand,
+    load: async () => (await import("../features/buckets/cli/mount.ts")).unmountCommand,
   }],
   "Access control": [{
     name: "site",

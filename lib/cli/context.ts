@@ -16,7 +16,7 @@ import { readCredentials, readSecret } from "./connection/credential_files.ts";
 import { closedText, type FoundRing, otherServerAdvice } from "./connection/find_ring.ts";
 import type { ExitCode } from "./errors.ts";
 import { describeFailure } from "./failure.ts";
-import type { CommonSettings } from "./flags/common_flags.ts";
+import type { CommonSettings } from "./connection/common_flags.ts";
 import { OutputClosedError, printLine, printNote } from "./output.ts";
 import { ProgressBar } from "./progress.ts";
 

@@ -6,7 +6,7 @@ import { LocalError } from "../sync/local_error.ts";
 import { manualOf, type Row } from "./command.ts";
 import { commandGroups, commands } from "./commands.ts";
 import { type ExitCode, exitCode, UsageError } from "./errors.ts";
-import { helpFlag } from "./flags/common_flags.ts";
+import { helpFlag } from "./connection/common_flags.ts";
 import { helpText, twoColumns } from "./flags/help.ts";
 import { assertNoLongDashes, type Flag, nearestFlag } from "./flags/parse_flags.ts";
 import { printLine, printText, widthOf } from "./output.ts";

@@ -6,7 +6,7 @@
 import { type Call, callOf, type Command, parseCall, type Parsing, type Row, tableOf } from "./command.ts";
 import { rowOf } from "./commands.ts";
 import { type ExitCode, UsageError } from "./errors.ts";
-import { uploadNote } from "./flags/common_flags.ts";
+import { uploadNote } from "./connection/common_flags.ts";
 import { type Flag, type FlagGroup, type GivenFlags, parseFlags } from "./flags/parse_flags.ts";
 import { beginCommand, runCall } from "./runner.ts";
 

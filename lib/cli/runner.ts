@@ -53,7 +53,7 @@ export async function runCall(call: Call): Promise<ExitCode> {
 export async function perform(call: RunCall | UrlCall, context: CommandContext): Promise<Outcome> {
   const { command } = call;
   const options = call.type === "run" ? call.options : call.readOptions(
-    await context.ask(async (client) => (await import("./files/ring_urls.ts")).findNames(client, call.urls)),
+    await context.ask(async (client) => (await import("./ring_urls.ts")).findNames(client, call.urls)),
   );
   const isLasting = command.reconnects?.(options);
   using _ = isLasting ? undefined : context.keepConnection();

@@ -3,7 +3,7 @@
  * leaves out (`records/excluded_names.ts`). The server finds it (`lib/files/access/place_audiences.ts`).
  */
 import { foldersAbove } from "./records/name.ts";
-import { isHiddenFromGuests } from "./records/secret_places.ts";
+import { isHiddenFromGuests } from "../file_kinds/secret_places.ts";
 
 /**
  * - `visitors`: everybody, or people with a password of a `_headers`.

@@ -6,7 +6,7 @@ import type { FileRecord } from "../ring/file_record.ts";
 import type { PlaceAudience } from "./audiences.ts";
 import type { AccessKey } from "./internal_files/access_key.ts";
 import type { MirrorList } from "./internal_files/mirror_list.ts";
-import type { Cover, DatePage, HeldBackPage } from "./photo_facts.ts";
+import type { Cover, DatePage, HeldBackPage } from "./photo_replies.ts";
 import type { Origin } from "./records/origin.ts";
 import type {
   AccessList,

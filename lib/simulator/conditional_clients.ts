@@ -5,7 +5,7 @@
  * A contender gets a file from one server, and replaces exactly that version at another one. Several contenders
  * change the same few files.
  *
- * A locker takes a lock as WebDAV does (`lib/web/dav/locks.ts`). The lock is a file that is created, or
+ * A locker takes a lock as WebDAV does (`lib/features/webdav/locks.ts`). The lock is a file that is created, or
  * replaces an expired lock; its date is the end of the lock. To move a file, the locker puts it into the other
  * folder, and then deletes it in the first one. If there are two files, an earlier move was interrupted: the
  * locker deletes the older one.

@@ -1,5 +1,5 @@
 /** The plan of `ring sync`: the steps that make a folder of the ring equal to a local one. */
-import { orderChanges } from "../protocol/change_order.ts";
+import { orderChanges } from "../files/change_order.ts";
 import { factOf, type Facts, withFacts } from "../protocol/records/facts.ts";
 import { foldersOf } from "../protocol/records/name.ts";
 import { deployDepthOf } from "../protocol/records/origin.ts";

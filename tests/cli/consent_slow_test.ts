@@ -2,12 +2,12 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { describeFailure } from "../../lib/cli/failure.ts";
 import { startServer } from "../../lib/server/server.ts";
-import { listBackups } from "../../lib/sync/backup/kept_backups.ts";
+import { listBackups } from "../../lib/features/backup/kept_backups.ts";
 import { ip, untilAlive } from "../server/ring.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "./owner.ts";
 import { useTerminal } from "./terminal.ts";
-import { put } from "./trash/household.ts";
+import { put } from "./history/trash/household.ts";
 
 function exitCodeOf(owner: Owner, line: string): Promise<number> {
   return owner.run(line).then(({ exitCode }) => exitCode, (error) => describeFailure(error).exitCode);

@@ -4,7 +4,7 @@ import { RecordQuery } from "../../lib/storage/database/record_row.ts";
 import { DiskStore } from "../../lib/storage/disk/disk_store.ts";
 import { replaceMethod } from "../server/double.ts";
 import { type Owner, testAsOwner } from "./owner.ts";
-import { askPage } from "./trash/household.ts";
+import { askPage } from "./history/trash/household.ts";
 
 /** Counts the records that the server reads from its database during a command, and its transactions. */
 async function workOf(owner: Owner, line: string): Promise<Record<"rows" | "writes", number>> {

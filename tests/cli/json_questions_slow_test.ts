@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { replaceMethod } from "../server/double.ts";
-import { put } from "./trash/household.ts";
+import { put } from "./history/trash/household.ts";
 import { testAsOwner } from "./owner.ts";
 import { useTerminal } from "./terminal.ts";
 

@@ -3,8 +3,8 @@
  * process exits. The process of a test goes on, so the test has to wait.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { Mirror } from "../../lib/sync/mirror/mirror.ts";
-import { Transfers } from "../../lib/sync/mirror/act/transfers.ts";
+import { Mirror } from "../../lib/features/mirror/mirror.ts";
+import { Transfers } from "../../lib/features/mirror/act/transfers.ts";
 
 const running = new AsyncLocalStorage<Set<Promise<void>>>();
 

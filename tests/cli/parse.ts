@@ -1,10 +1,10 @@
 /** Reads command lines as `ring` does, but runs nothing, and ignores the variables of this process. */
 import { assert } from "@std/assert";
 import { type Call, parseCall, type RunCall, tableOf } from "../../lib/cli/command.ts";
-import { readCommonSettings } from "../../lib/cli/flags/common_flags.ts";
+import { readCommonSettings } from "../../lib/cli/connection/common_flags.ts";
 import { parseFlags } from "../../lib/cli/flags/parse_flags.ts";
 import type { Variables } from "../../lib/cli/flags/variables.ts";
-import { mirrorCommand, readMirror } from "../../lib/cli/mirror/mirror.ts";
+import { mirrorCommand, readMirror } from "../../lib/features/mirror/cli/mirror.ts";
 import { commands } from "../../lib/cli/commands.ts";
 import { parseClient } from "../../lib/cli/ring_client.ts";
 

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertObjectMatch, assertStringIncludes } from "@std/assert";
 import { manualOf } from "../../lib/cli/command.ts";
 import { commands } from "../../lib/cli/commands.ts";
-import { connectionFlags } from "../../lib/cli/flags/common_flags.ts";
+import { connectionFlags } from "../../lib/cli/connection/common_flags.ts";
 import { flagsOf } from "../../lib/cli/flags/parse_flags.ts";
 import { main } from "../../main.ts";
 import { needs } from "../support/permission.ts";

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { lookForms, nameForms, prefixForm, requestForms } from "../../lib/files/file_request.ts";
-import { contentTypeOf } from "../../lib/protocol/records/content_type.ts";
+import { contentTypeOf } from "../../lib/file_kinds/content_type.ts";
 import { FakeBackend } from "../web/fake_backend.ts";
 
 /** An é, as one character and as two; both look like "é". */

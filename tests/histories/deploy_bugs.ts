@@ -55,7 +55,7 @@ export const deployBugs: readonly PlantedBug[] = [
   {
     name: "a new repository of restic is public",
     rule: "guesses",
-    file: "lib/web/restic.ts",
+    file: "lib/web/files/restic.ts",
     find: `{ program: "restic" }`,
     replace: "{}",
   },

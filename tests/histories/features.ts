@@ -3,10 +3,10 @@
  * `/_ring/`, and its operations of S3. They come from its own tables, in the words of `coverage.ts`.
  */
 import { commands } from "../../lib/cli/commands.ts";
-import { davAllow } from "../../lib/web/dav/dav.ts";
+import { davAllow } from "../../lib/features/webdav/dav.ts";
 import { pagePaths } from "../../lib/web/page.ts";
-import { routes } from "../../lib/web/routes.ts";
-import { operations } from "../../lib/web/s3/operations.ts";
+import { routes } from "../../lib/web/routing/routes.ts";
+import { operations } from "../../lib/features/s3/operations.ts";
 
 /** The features that need no step, each with the reason. */
 export const exemptions: Readonly<Record<string, string>> = {

@@ -34,7 +34,7 @@ export const folderBugs: readonly PlantedBug[] = [
   {
     name: "the rename of an empty album ends its link",
     rule: "folderLinks",
-    file: "lib/web/dav/folder_copy.ts",
+    file: "lib/features/webdav/folder_copy.ts",
     find: "...(isCopied && { moved: true })",
     replace: "...(isCopied && name !== internalNames.markers + to && { moved: true })",
   },

@@ -4,7 +4,7 @@
  * A place is the name of a file, a folder with a slash at its end, or the empty text for the whole ring.
  */
 import { hash } from "node:crypto";
-import { encodeText } from "../../lib/protocol/s3/aws_signature.ts";
+import { encodeText } from "../../lib/runtime/aws_signature.ts";
 
 /** The folders at the top of the ring. Each is a bucket for S3. */
 export const buckets: readonly string[] = ["aaa/", "bbb/", "ccc/"];

@@ -6,14 +6,14 @@ export const photoBugs: readonly PlantedBug[] = [
   {
     name: "a small picture is sent to all who may see the page",
     rule: "thumbnails",
-    file: "lib/web/photos.ts",
+    file: "lib/features/photos/photos.ts",
     find: "await passwords.refusalOf(request, name, { isPast });",
     replace: "undefined;",
   },
   {
     name: "a small picture is found by the name of its photo, and outlasts a new content",
     rule: "thumbnails",
-    file: "lib/files/photos/thumbnails.ts",
+    file: "lib/features/photos/thumbnails/thumbnails.ts",
     find: "`${size} ${contentKeyOf(file)}`",
     replace: "`${size} ${file.name}`",
   },
@@ -27,7 +27,7 @@ export const photoBugs: readonly PlantedBug[] = [
   {
     name: "a small picture is stored as a file of the ring",
     rule: "agreement",
-    file: "lib/files/photos/thumbnails.ts",
+    file: "lib/features/photos/thumbnails/thumbnails.ts",
     find: "    const isStored =",
     replace: `const { receiveFile, sourceOf } = await import("../file_request.ts");
       const named = { name: file.name + ".tile", size: picture.length };
@@ -37,7 +37,7 @@ export const photoBugs: readonly PlantedBug[] = [
   {
     name: "an archive has the places that its link leaves out",
     rule: "places",
-    file: "lib/files/photos/archives.ts",
+    file: "lib/features/photos/archives.ts",
     find: "hidesGps ? await removeGps(body, hidesGps) : body",
     replace: "body",
   },
@@ -58,21 +58,21 @@ export const photoBugs: readonly PlantedBug[] = [
   {
     name: "a default link sends the files that it cannot strip",
     rule: "heldBack",
-    file: "lib/files/photos/gps.ts",
+    file: "lib/features/photos/formats/gps.ts",
     find: "if (findParts === undefined) return undefined;",
     replace: 'if (findParts === undefined) return removal === "sendsDocuments" ? body : undefined;',
   },
   {
     name: "a link sends a picture with an unknown layout unchanged",
     rule: "heldBack",
-    file: "lib/files/photos/gps.ts",
+    file: "lib/features/photos/formats/gps.ts",
     find: "if (error instanceof UnknownLayout) return undefined;",
     replace: "if (error instanceof UnknownLayout) return body;",
   },
   {
     name: "a file stays on the list of held back files when it gets another content",
     rule: "heldBack",
-    file: "lib/files/photos/held_back.ts",
+    file: "lib/features/photos/held_back.ts",
     find: "`${removal} ${contentKeyOf(file)}`",
     replace: "`${removal} ${file.name}`",
   },

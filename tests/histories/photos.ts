@@ -1,5 +1,5 @@
 /** The model of looking at photos: the rules about thumbnails, and about links that leave out places. */
-import type { HeldBackPage } from "../../lib/protocol/photo_facts.ts";
+import type { HeldBackPage } from "../../lib/protocol/photo_replies.ts";
 import { placeMark } from "./names.ts";
 import { getsNoPlaces, holdsBack, isReaderOf } from "./people.ts";
 import type { Evidence } from "./rules.ts";

@@ -11,7 +11,7 @@ import { optional } from "../../lib/protocol/field.ts";
 import { clientSecretIn } from "../../lib/protocol/internal_files/access_key.ts";
 import { privacyOf } from "../../lib/protocol/internal_files/privacy.ts";
 import type { Privacy, StatusAnswer } from "../../lib/protocol/requests.ts";
-import { signatureDate, signContent } from "../../lib/protocol/s3/aws_signature.ts";
+import { signatureDate, signContent } from "../../lib/runtime/aws_signature.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { standInsOf } from "../../lib/protocol/wire/stand_ins.ts";
 import { isLive } from "../../lib/ring/membership/member.ts";

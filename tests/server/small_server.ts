@@ -5,7 +5,7 @@ import { RingClient } from "../../lib/client/client.ts";
 import type { ServerOptions } from "../../lib/server/options.ts";
 import { type Owner, testAsOwner } from "../cli/owner.ts";
 import { eventually } from "../support/eventually.ts";
-import { checkIntervalMs, startSecond } from "./club.ts";
+import { checkIntervalMs, startSecond } from "./access/club.ts";
 import { untilAlive } from "./ring.ts";
 
 const bytesMax = 1_000_000;

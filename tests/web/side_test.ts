@@ -5,7 +5,7 @@ import { attemptsMax } from "../../lib/web/auth/authorization.ts";
 import { testWithNet } from "../support/permission.ts";
 import type { HttpAnswer } from "./exchange.ts";
 import { type OpenSite, openSite } from "./open_site.ts";
-import { signedRequest } from "./s3/s3_client.ts";
+import { signedRequest } from "../features/s3/s3_client.ts";
 
 // Somebody has made it up, so the server limits how often a client may try.
 const text = "made-up-by-ada-2026";

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { MountError } from "../../lib/files/problem.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
-import { davAllow } from "../../lib/web/dav/dav.ts";
+import { davAllow } from "../../lib/features/webdav/dav.ts";
 import { testWithNet } from "../support/permission.ts";
 import { encodeRequest } from "./exchange.ts";
 import { openSite } from "./open_site.ts";

@@ -7,7 +7,7 @@ import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
 import { assertNoKey } from "../connection/credential_files.ts";
 import type { CommandContext, Outcome } from "../context.ts";
-import { flagsWithDefaults } from "../flags/common_flags.ts";
+import { flagsWithDefaults } from "../connection/common_flags.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 
 /** How long an invitation can be valid, in milliseconds. */

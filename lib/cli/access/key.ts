@@ -29,10 +29,10 @@ import type { Command } from "../command.ts";
 import { assertNoKey } from "../connection/credential_files.ts";
 import type { CommandContext, JsonFields } from "../context.ts";
 import { UsageError } from "../errors.ts";
-import { flagsWithDefaults } from "../flags/common_flags.ts";
+import { flagsWithDefaults } from "../connection/common_flags.ts";
 import { type Flag, type GivenFlags, nearest, nearestFlag } from "../flags/parse_flags.ts";
 import { readRingFolders } from "../flags/ring_names.ts";
-import { noteLastCommand } from "../history/last_command.ts";
+import { noteLastCommand } from "../steps/last_command.ts";
 import { addLink, describePublic, linkIn, readKeyNow, storeKey } from "./links.ts";
 import { warnIfPlain } from "./plain_http.ts";
 

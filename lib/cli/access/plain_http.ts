@@ -1,5 +1,5 @@
 /** Handles passwords and links that would cross the internet unencrypted. */
-import { hasPublicHost } from "../../protocol/public_hosts.ts";
+import { hasPublicHost } from "../../runtime/public_hosts.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Report } from "../../sync/report.ts";
 

@@ -2,7 +2,7 @@
 import type { RingClient } from "../../client/client.ts";
 import { printable } from "../../protocol/records/name.ts";
 import { callOf, type Command, manualOf, type Row, tableOf } from "../command.ts";
-import { connectionFlags } from "../flags/common_flags.ts";
+import { connectionFlags } from "../connection/common_flags.ts";
 import { flagsOf, parseFlags } from "../flags/parse_flags.ts";
 import { scripts } from "./scripts.ts";
 

@@ -9,7 +9,7 @@ import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 import { readRingFolder } from "../flags/ring_names.ts";
-import { noteLastCommand } from "../history/last_command.ts";
+import { noteLastCommand } from "../steps/last_command.ts";
 import { columns } from "../output.ts";
 import { previewNameOf } from "./preview_name.ts";
 import { isHashStart, previewHeader, previewInUrl, previewUrls } from "./publish.ts";

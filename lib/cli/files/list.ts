@@ -2,7 +2,7 @@
 import type { RingClient } from "../../client/client.ts";
 import { assertFewEnough } from "../../client/files_limit.ts";
 import { isNotFound, RingError } from "../../client/ring_error.ts";
-import { ownerText, readLocks } from "../../files/lock_file.ts";
+import { ownerText, readLocks } from "../../protocol/internal_files/lock_file.ts";
 import { optional } from "../../protocol/field.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/internal_files/privacy.ts";
@@ -13,10 +13,10 @@ import { countText, numberText, sizeText } from "../../runtime/counts.ts";
 import { isProtected } from "../../sync/public_places.ts";
 import { readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText } from "../../sync/words.ts";
-import { withWhereabouts } from "../trash/whereabouts.ts";
+import { withWhereabouts } from "../history/trash/whereabouts.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
-import { atFlag } from "../flags/common_flags.ts";
+import { atFlag } from "../connection/common_flags.ts";
 import type { PastTime } from "../flags/flag_value.ts";
 import { readPrefix } from "../flags/ring_names.ts";
 
@@ -61,7 +61,7 @@ export const listCommand: Command<ListOptions> = {
     long: given.has("long") || Deno.stdout.isTerminal(),
   }),
   async run(context, options) {
-    if (options.deleted) return await (await import("../trash/list_deleted.ts")).listDeleted(context, options);
+    if (options.deleted) return await (await import("../history/trash/list_deleted.ts")).listDeleted(context, options);
     return await (options.locks ? listLocks : listFiles)(context, options);
   },
 };

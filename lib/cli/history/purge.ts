@@ -7,8 +7,8 @@ import { stampMillis } from "../../ring/stamp.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { keepMsDefault } from "../../storage/versions/version_rules.ts";
-import { asideDays, asideFolder } from "../../sync/mirror/act/aside_files.ts";
-import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
+import { asideDays, asideFolder } from "../../features/mirror/act/aside_files.ts";
+import { readMirrorList } from "../../sync/listed_mirrors.ts";
 import {
   countVersions,
   type EarlierName,
@@ -25,7 +25,7 @@ import { type Command, readCaution } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
 import { confirmDeletion } from "../files/delete.ts";
-import { dryRunFlag, yesFlag } from "../flags/common_flags.ts";
+import { dryRunFlag, yesFlag } from "../connection/common_flags.ts";
 import { readNames } from "../flags/ring_names.ts";
 
 /** Names the copies that a purge does not reach. */
@@ -65,8 +65,8 @@ or a key, change it.
   }),
   async run(context, options) {
     await context.useStandIn();
-    if (options.deleted) return await (await import("../trash/purge_deleted.ts")).purgeDeleted(context, options);
-    if (options.older) return await (await import("../trash/purge_deleted.ts")).purgeOlder(context, options);
+    if (options.deleted) return await (await import("./trash/purge_deleted.ts")).purgeDeleted(context, options);
+    if (options.older) return await (await import("./trash/purge_deleted.ts")).purgeOlder(context, options);
     return await purge(context, options);
   },
 };

@@ -8,17 +8,17 @@ import { emptyMirrorList, type ListedMirror } from "../../protocol/internal_file
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isCommandIdStart } from "../../protocol/records/command_id.ts";
 import { isFolderName, isHeadersFile, quotePath, quoteText } from "../../protocol/records/name.ts";
-import { logsOf } from "../../protocol/records/sqlite_files.ts";
+import { logsOf } from "../../file_kinds/sqlite_files.ts";
 import type { PlanAnswer, PlannedStep, Verdict } from "../../protocol/requests.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { countText, numberText, sizeText } from "../../runtime/counts.ts";
-import { describeGains } from "../../protocol/gain_sentences.ts";
+import { describeGains } from "../../status/gain_sentences.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { formatAgo } from "../../status/units.ts";
 import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
 import { assertConsent } from "../../sync/consent.ts";
-import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
+import { readMirrorList } from "../../sync/listed_mirrors.ts";
 import { formatTime, timeExamples } from "../../sync/past_time.ts";
 import { findEarlierFolder, hasFiles } from "../../sync/ring_files.ts";
 import { compareAndChange, deployOf } from "../../sync/send/compare_again.ts";
@@ -26,14 +26,14 @@ import { filesText, judge, reportGains, reportOlderPasswords, reportVerdict } fr
 import { isGone, send, type SendOptions } from "../../sync/send/send.ts";
 import type { Step } from "../../sync/send/step.ts";
 import { shellWord } from "../../sync/words.ts";
-import { flagsOfServer, withWhereabouts } from "../trash/whereabouts.ts";
+import { flagsOfServer, withWhereabouts } from "./trash/whereabouts.ts";
 import { type Caution, type Command, readCaution } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { describeFailure, exitCodeOf, failureJson } from "../failure.ts";
 import { confirmDeletion, lacksSpace } from "../files/delete.ts";
-import { printLastLines } from "../files/last_lines.ts";
-import { Tally } from "../files/tally.ts";
-import { atFlag, dryRunFlag, yesFlag } from "../flags/common_flags.ts";
+import { printLastLines } from "../steps/last_lines.ts";
+import { Tally } from "../steps/tally.ts";
+import { atFlag, dryRunFlag, yesFlag } from "../connection/common_flags.ts";
 import type { PastTime } from "../flags/flag_value.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 import { readNames } from "../flags/ring_names.ts";
@@ -97,13 +97,15 @@ overwrites a newer file with --from. A script needs --yes then. \`ring undo\` re
   }],
   read: readRestore,
   async run(context, options) {
-    if ("since" in options) return await (await import("../trash/restore_deleted.ts")).restoreDeleted(context, options);
+    if ("since" in options) return await (await import("./trash/restore_deleted.ts")).restoreDeleted(context, options);
     if ("at" in options) {
       await context.useStandIn();
       return await restoreBesideMirrors(context, { ...options, restore: () => restoreFiles(context, options) });
     }
-    if (options.onlyLost) return await (await import("./restore_lost.ts")).restoreLost(context, options);
-    const { restoreBackup } = await import("./restore_backup.ts");
+    if (options.onlyLost) {
+      return await (await import("../../features/backup/cli/restore_lost.ts")).restoreLost(context, options);
+    }
+    const { restoreBackup } = await import("../../features/backup/cli/restore_backup.ts");
     return await restoreBesideMirrors(context, { ...options, restore: () => restoreBackup(context, options) });
   },
 };

@@ -1,6 +1,6 @@
 /** `ring publish` of a deploy: makes the files of a site as they were then. The server plans and makes the change. */
 import type { RingClient } from "../../client/client.ts";
-import { describeOthers } from "../../protocol/deploy_sentences.ts";
+import { describeOthers } from "../../status/deploy_sentences.ts";
 import type { CountedFiles, RollbackAnswer } from "../../protocol/requests.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { askReaders, ruledFolders } from "../../sync/access/readers_report.ts";
@@ -8,7 +8,7 @@ import { confirmExempted } from "../../sync/deploy/exempted_files.ts";
 import { reportGains, reportOlderPasswords, reportVerdict } from "../../sync/send/judge.ts";
 import type { Caution } from "../command.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
-import { printLastLines } from "../files/last_lines.ts";
+import { printLastLines } from "../steps/last_lines.ts";
 import { confirmReaders, warnKeyOfOlderHeaders } from "./restore.ts";
 
 /** Makes the deploy `id` live again, in one new deploy. */

@@ -4,7 +4,7 @@ import { unlessFailed } from "../../client/ring_error.ts";
 import type { ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
 import { printable } from "../../protocol/records/name.ts";
 import { isAboutMissingFile, nameMirror } from "../../status/mirrors.ts";
-import { readMirrorList } from "../../sync/mirror/report/listed_mirrors.ts";
+import { readMirrorList } from "../../sync/listed_mirrors.ts";
 
 /** A warning for each mirror that is stuck with files of this name or folder. Call this before the restore. */
 export async function describeStuckMirrors(remote: Remote, name: string): Promise<readonly string[]> {

@@ -15,7 +15,7 @@ import { assertConsent } from "../../sync/consent.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
-import { yesFlag } from "../flags/common_flags.ts";
+import { yesFlag } from "../connection/common_flags.ts";
 import { stopMsMax } from "../server/stopping.ts";
 
 /** How often to check whether the server has closed the connection, in milliseconds. */

@@ -1,6 +1,6 @@
 /** A `--domain` that is the server's own IP address follows the server to a new one. */
 import { isIP } from "node:net";
-import { isPublicAddress } from "../../protocol/public_hosts.ts";
+import { isPublicAddress } from "../../runtime/public_hosts.ts";
 import { isWildcard, parseAddress } from "../../ring/address.ts";
 import { domainNameIn } from "./server_flags.ts";
 

@@ -22,7 +22,7 @@ import {
   type ServeCommand,
   serverFlags,
 } from "./server_flags.ts";
-import { readSettings } from "./server_folder.ts";
+import { readSettings } from "../connection/server_folder.ts";
 import { findHome } from "./server_home.ts";
 
 const assumedRetention: readonly LastingFlag[] = ["keep-versions", "keep-at-least"]

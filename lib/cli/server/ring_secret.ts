@@ -42,7 +42,7 @@ import {
   type SavedSettings,
   saveSettings,
   secretPathIn,
-} from "./server_folder.ts";
+} from "../connection/server_folder.ts";
 import type { SettingsOnTrial } from "./settings_on_trial.ts";
 
 /** How long the server that an invitation names may take to answer, in milliseconds. */

@@ -17,7 +17,7 @@ import { StoreInUseError } from "../../storage/store.ts";
 import { assertDiskMounted } from "../../sync/folder/known_disks.ts";
 import { exists } from "../../sync/folder/write_file.ts";
 import { isNewcomer, type ServeCommand } from "./server_flags.ts";
-import { folderOf, isServerFolder, portsWithData, readSettings } from "./server_folder.ts";
+import { folderOf, isServerFolder, portsWithData, readSettings } from "../connection/server_folder.ts";
 import { isStopping, stopMsMax } from "./stopping.ts";
 
 /** How long a server waits for its port and its folder, in milliseconds, besides the wait for a marked stop. */

@@ -7,7 +7,7 @@ import { isInUse } from "../../storage/system/data_directory.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import { shellWord } from "../../sync/words.ts";
 import { isNewcomer, type ServeCommand } from "./server_flags.ts";
-import { folderOf, isServerFolder, portsWithData, readRunning } from "./server_folder.ts";
+import { folderOf, isServerFolder, portsWithData, readRunning } from "../connection/server_folder.ts";
 
 export interface DataCheck {
   /** Whether the caller is the starting service. Then a server that uses the data is another process. */

@@ -9,7 +9,7 @@
 import { optional } from "../../protocol/field.ts";
 import { logger } from "../../runtime/log.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { readSettings, type SavedSettings, saveFlags, savePort, saveSecret } from "./server_folder.ts";
+import { readSettings, type SavedSettings, saveFlags, savePort, saveSecret } from "../connection/server_folder.ts";
 
 const log = logger("server");
 

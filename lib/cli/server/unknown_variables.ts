@@ -1,7 +1,7 @@
 /** Finds misspelt variables: a server with `RING_PRIVAT=true` would start a public ring without a word. */
 import { printable } from "../../protocol/records/name.ts";
 import { ignoring } from "../../runtime/errors.ts";
-import { connectionFlags } from "../flags/common_flags.ts";
+import { connectionFlags } from "../connection/common_flags.ts";
 import { nearestFlag } from "../flags/parse_flags.ts";
 import { variableOf } from "../flags/variables.ts";
 import { serverFlags } from "./server_flags.ts";

@@ -1,5 +1,5 @@
 /** `ring service backup FOLDER --install`: installs the nightly backup, and tells the ring to expect it. */
-import { reportInstallation } from "../../sync/backup/backup_report.ts";
+import { reportInstallation } from "../../features/backup/backup_report.ts";
 import { assertDiskMounted } from "../../sync/folder/known_disks.ts";
 import { readPrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -7,7 +7,7 @@ import type { Report } from "../../sync/report.ts";
 import { findRing, thisMachine } from "../connection/find_ring.ts";
 import { CommandContext } from "../context.ts";
 import { describeFailure } from "../failure.ts";
-import type { CommonSettings } from "../flags/common_flags.ts";
+import type { CommonSettings } from "../connection/common_flags.ts";
 import { printLine } from "../output.ts";
 import { assertSystemd, type Files, systemctl, writeFiles } from "./systemctl.ts";
 import { folderInBackupUnit, unitFolder } from "./systemd_units.ts";

@@ -34,7 +34,7 @@ import { variableOf } from "../flags/variables.ts";
 import { verdictLines } from "../members/health.ts";
 import { followAddress } from "../server/address_domains.ts";
 import { isNewcomer, parseServerCommand, serverFlags } from "../server/server_flags.ts";
-import { isServerFolder, readServiceSettings, readSettings } from "../server/server_folder.ts";
+import { isServerFolder, readServiceSettings, readSettings } from "../connection/server_folder.ts";
 import { assertNoDataLeft, dataFolderOf, unlessUnreadable } from "../server/service_data.ts";
 import { chooseDomains } from "./former_domains.ts";
 import { checkFiles, textsOf, writtenFolders } from "./service_flags.ts";

@@ -4,11 +4,11 @@
  */
 import { hash } from "node:crypto";
 import { basename, dirname } from "node:path";
-import { escapeXml } from "../../protocol/xml.ts";
+import { escapeXml } from "../../runtime/xml.ts";
 import { system } from "../../runtime/system/system.ts";
-import { MirroredFolder } from "../../sync/mirror/notice/mirrored_folder.ts";
+import { MirroredFolder } from "../../features/mirror/notice/mirrored_folder.ts";
 import type { Variables } from "../flags/variables.ts";
-import { mirrorCommand } from "../mirror/mirror.ts";
+import { mirrorCommand } from "../../features/mirror/cli/mirror.ts";
 import { readFolderCommand } from "./service_flags.ts";
 import { mirrorUserUnit, quoteWord } from "./systemd_units.ts";
 import { windowsTask } from "./windows_task.ts";

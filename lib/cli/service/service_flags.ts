@@ -7,7 +7,7 @@ import { LocalError } from "../../sync/local_error.ts";
 import type { Report } from "../../sync/report.ts";
 import { isStandardOutput } from "../../web/http/access_log.ts";
 import { callOf, type Command, tableOf } from "../command.ts";
-import type { CommonSettings } from "../flags/common_flags.ts";
+import type { CommonSettings } from "../connection/common_flags.ts";
 import { type Flag, flagsOf, type FlagTable, type GivenFlags, parseFlags } from "../flags/parse_flags.ts";
 import type { Variables } from "../flags/variables.ts";
 import type { ServeCommand } from "../server/server_flags.ts";

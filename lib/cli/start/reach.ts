@@ -143,7 +143,7 @@ function hostsForAdvertised(address: string): Hosts {
   return isHostName(withoutPort(address)) ? "all" : hostsForAddress(address);
 }
 
-/** The addresses that servers have saved (`lib/cli/server/server_folder.ts`), for their next start and for clients. */
+/** The addresses that servers have saved (`lib/cli/connection/server_folder.ts`), for their next start and for clients. */
 function hostsOfServers(flags: Flags, machine: Surroundings): readonly Hosts[] {
   const folders = serverParents.flatMap((parent) => pathsIn(parent, machine));
   return [...folders, ...serviceData(machine), ...flags("data")].flatMap((folder) => {

@@ -1,5 +1,5 @@
 /** The flags of `ring grade`. */
-import { helpFlag } from "../flags/common_flags.ts";
+import { helpFlag } from "../connection/common_flags.ts";
 import type { FlagGroup } from "../flags/parse_flags.ts";
 
 /** The values of flags that are not given. */

@@ -12,7 +12,7 @@ import { isPagePath, servePage } from "../../web/page.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { reportFailure } from "../failure.ts";
-import { flagsWithDefaults } from "../flags/common_flags.ts";
+import { flagsWithDefaults } from "../connection/common_flags.ts";
 import { listeningPorts } from "../flags/flag_value.ts";
 import type { GivenFlags } from "../flags/parse_flags.ts";
 

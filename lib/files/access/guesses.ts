@@ -1,10 +1,10 @@
 /** The guesses that an upload should be private. Each refuses the upload at a public path, and marks nothing. */
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
-import { confidentialIn } from "../../protocol/records/confidential.ts";
+import { confidentialIn } from "../../file_kinds/confidential.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { folderAbove, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
-import { isProgramFile, repositoryOf } from "../../protocol/records/program_files.ts";
-import { describeSecrets, findSecretPlace } from "../../protocol/records/secret_places.ts";
+import { isProgramFile, repositoryOf } from "../../file_kinds/program_files.ts";
+import { describeSecrets, findSecretPlace } from "../../file_kinds/secret_places.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { takeSmall } from "../../storage/body.ts";

@@ -8,7 +8,7 @@ import { isMarker, markerNameOf } from "../../protocol/internal_files/marker.ts"
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { foldersAbove, topOf } from "../../protocol/records/name.ts";
-import { keyOfName, uploadedKeyOf } from "../../protocol/s3/object_key.ts";
+import { keyOfName, uploadedKeyOf } from "../../protocol/records/object_key.ts";
 import { exists, type FileRecord } from "../../ring/file_record.ts";
 import type { FileChange, Files } from "../backend.ts";
 import { isAscii } from "../file_request.ts";

@@ -9,7 +9,7 @@
  *    but loses its last page; or a rule matches no file, and nearly names the document.
  * 6. It is the data that a generator writes for a protected page.
  */
-import { isPage } from "../../protocol/change_order.ts";
+import { isPage } from "../change_order.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import {

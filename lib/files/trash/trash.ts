@@ -17,7 +17,7 @@ import { movedTo } from "../../protocol/records/move.ts";
 import { folderAbove, foldersAbove, foldersOf, isFolderName, isInternalFile } from "../../protocol/records/name.ts";
 import { isOneCommand, originOf } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
-import { databaseOf, isLog, logsOf } from "../../protocol/records/sqlite_files.ts";
+import { databaseOf, isLog, logsOf } from "../../file_kinds/sqlite_files.ts";
 import type { DeletedAnswer, DeletedFile, DeletedRequest, PlannedStep, TrashQuery } from "../../protocol/requests.ts";
 import { exists, type FileRecord, internalFolder, pageOf, pageRecordsMax } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";

@@ -2,7 +2,7 @@
  * Finds the logs that an SQLite database had at an earlier time. A restore has to change them with it
  * (`sqlite_files.ts`).
  */
-import { logsOf, startsLikeDatabase } from "../../protocol/records/sqlite_files.ts";
+import { logsOf, startsLikeDatabase } from "../../file_kinds/sqlite_files.ts";
 import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";

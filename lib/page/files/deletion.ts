@@ -5,7 +5,7 @@ import { sizeText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl } from "../addresses.ts";
 import { beginCommand, parallelMax, send } from "../command.ts";
-import { type Bundles, describeBundles } from "./bundles.ts";
+import { type Bundles, describeBundles } from "../../features/photos/page/bundles.ts";
 import { describeNames } from "./names.ts";
 import type { OnProgress } from "../controls/actions.ts";
 import { ask } from "../controls/question.ts";

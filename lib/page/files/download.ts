@@ -1,4 +1,4 @@
-/** Downloads: one file as it is, several as one archive, which the server makes (`lib/files/photos/archives.ts`). */
+/** Downloads: one file as it is, several as one archive, which the server makes (`lib/features/photos/archives.ts`). */
 import { countText, sizeText } from "../../runtime/counts.ts";
 import { downloadAttributes, fileUrl, home, ringUrl } from "../addresses.ts";
 import { call, reasonIn } from "../command.ts";

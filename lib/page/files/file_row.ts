@@ -4,7 +4,7 @@ import { folderAbove } from "../../protocol/records/name.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import { downloadAttributes } from "../addresses.ts";
 import { button, element } from "../shared/element.ts";
-import { isFolder, isPicture, isVideo, mayBeScript } from "../../albums/file_kind.ts";
+import { isFolder, isPicture, isVideo, mayBeScript } from "../../file_kinds/file_kind.ts";
 import type { Entry } from "./folder.ts";
 import { fileIcon, icon } from "../controls/icon.ts";
 import { lastPart } from "./names.ts";

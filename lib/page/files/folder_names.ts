@@ -1,5 +1,5 @@
 /** Reads the names in any folder, however many they are. `folder.ts` reads the folder that is shown. */
-import type { Named } from "../../albums/file_kind.ts";
+import type { Named } from "../../file_kinds/file_kind.ts";
 import type { Replies } from "../../protocol/http_replies.ts";
 import { readJson } from "../read_json.ts";
 

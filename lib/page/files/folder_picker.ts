@@ -2,7 +2,7 @@
  * The folders below the field of a question. A click writes a folder into the field, and the list always shows the
  * folder that the field names.
  */
-import { isFolder, isOfSystem, type Named } from "../../albums/file_kind.ts";
+import { isFolder, isOfSystem, type Named } from "../../file_kinds/file_kind.ts";
 import { folderAbove } from "../../protocol/records/name.ts";
 import { icon } from "../controls/icon.ts";
 import { button, element, find, setText } from "../shared/element.ts";

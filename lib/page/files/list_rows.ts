@@ -1,5 +1,5 @@
 /** The rows or tiles that are in the document: only those near the screen, and each made again only after a change. */
-import { isFolder } from "../../albums/file_kind.ts";
+import { isFolder } from "../../file_kinds/file_kind.ts";
 import { formatAge } from "../../status/units.ts";
 import type { Actions } from "../controls/actions.ts";
 import { link } from "../login/link.ts";
@@ -8,7 +8,7 @@ import { fileRow, replaceRows, type RowActions } from "./file_row.ts";
 import { accessOf, type Entry, type Folder } from "./folder.ts";
 import type { LinkCounts } from "./link_counts.ts";
 import { ListFocus } from "./list_focus.ts";
-import { type ListGallery, type ListView, plainView } from "./list_gallery.ts";
+import { type ListGallery, type ListView, plainView } from "../../features/photos/page/list_gallery.ts";
 import { ListLayout } from "./list_layout.ts";
 import type { Locks } from "./locks.ts";
 import type { Selection } from "./selection.ts";

@@ -1,11 +1,11 @@
 /** The preview of a file: a picture, a PDF, a rendered page, or the beginning of a text. Scripts do not run. */
-import { isPdfType, mayBeScript } from "../../albums/file_kind.ts";
+import { isPdfType, mayBeScript } from "../../file_kinds/file_kind.ts";
 import { decodeText, isInvalidText } from "../../runtime/text.ts";
 import { element } from "../shared/element.ts";
 import { fileIcon } from "../controls/icon.ts";
 import { lastPart } from "./names.ts";
-import { replaceWhileBlank } from "../photos/video.ts";
-import { canShow, type Source, thumbnailUrl, unavailableText } from "../photos/thumbnail_urls.ts";
+import { replaceWhileBlank } from "../../features/photos/page/video.ts";
+import { canShow, type Source, thumbnailUrl, unavailableText } from "../../features/photos/page/thumbnail_urls.ts";
 
 /** The width of the viewport of a previewed page, in pixels. */
 const pageWidth = 1024;

@@ -9,7 +9,7 @@ import { icon } from "../controls/icon.ts";
 import { pressButton, whileBusy } from "../controls/presses.ts";
 import { followChanges } from "../changes.ts";
 import { button, element, setText } from "../shared/element.ts";
-import { heldBackForOwner } from "./held_back.ts";
+import { heldBackForOwner } from "../../features/photos/page/held_back.ts";
 import { placeOf } from "./link_counts.ts";
 import { lastPart } from "./names.ts";
 import { readStored, store } from "../shared/stored.ts";

@@ -1,5 +1,5 @@
 /** Deploys: previews that are not live yet, and the deploys of each site, any of which can be made live again. */
-import { describeOthers } from "../../protocol/deploy_sentences.ts";
+import { describeOthers } from "../../status/deploy_sentences.ts";
 import type { Preview, Replies } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
 import { isLive as isLiveMember } from "../../status/members.ts";

@@ -7,7 +7,7 @@ import { onPress } from "../controls/presses.ts";
 import { logIn } from "../login/log_in.ts";
 import { fileRoute } from "../route.ts";
 import { lastPart } from "../files/names.ts";
-import { Thumbnails } from "../photos/thumbnails.ts";
+import { Thumbnails } from "../../features/photos/page/thumbnails.ts";
 import { lastingIn, type Sitting, sittingsOf, sumUp } from "./sittings.ts";
 import { versionUrl } from "./versions.ts";
 import { daysBetween } from "../../status/units.ts";

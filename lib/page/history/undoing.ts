@@ -1,7 +1,7 @@
 /** Undoes commands and restores earlier states: asks where that is needed, and says what has come back. */
 import type { Undone, VerdictCounts } from "../../protocol/http_replies.ts";
 import { countText } from "../../runtime/counts.ts";
-import { describeGains } from "../../protocol/gain_sentences.ts";
+import { describeGains } from "../../status/gain_sentences.ts";
 import { formatExactly } from "../../status/units.ts";
 import { type ChangedBack, type Done, restoreAll, undoCommand } from "../command.ts";
 import type { Actions } from "../controls/actions.ts";

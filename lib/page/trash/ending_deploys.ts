@@ -1,5 +1,5 @@
 /** Finds the deploys that cannot be made live after the trash is emptied, or after older versions are purged. */
-import { describeEnding, findEnding } from "../../protocol/deploy_sentences.ts";
+import { describeEnding, findEnding } from "../../status/deploy_sentences.ts";
 import type { Replies } from "../../protocol/http_replies.ts";
 import { type Answer, call } from "../command.ts";
 import { readJson } from "../read_json.ts";

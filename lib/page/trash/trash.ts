@@ -2,9 +2,9 @@
 import type { Replies, Undone } from "../../protocol/http_replies.ts";
 import { isFolderName, isWithin } from "../../protocol/records/name.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
-import { isShot } from "../../albums/file_kind.ts";
-import { groupByShot } from "../../albums/shot_files.ts";
-import { describeGains } from "../../protocol/gain_sentences.ts";
+import { isShot } from "../../file_kinds/file_kind.ts";
+import { groupByShot } from "../../features/photos/page/shot_files.ts";
+import { describeGains } from "../../status/gain_sentences.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { type Answer, beginCommand, call, changeBack, type Done } from "../command.ts";
 import { icon } from "../controls/icon.ts";

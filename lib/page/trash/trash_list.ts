@@ -7,7 +7,7 @@ import { fileIcon, icon } from "../controls/icon.ts";
 import { lastPart } from "../files/names.ts";
 import { authorOf } from "../history/authors.ts";
 import { versionUrl } from "../history/versions.ts";
-import { Thumbnails } from "../photos/thumbnails.ts";
+import { Thumbnails } from "../../features/photos/page/thumbnails.ts";
 import type { Ring } from "../servers/ring.ts";
 import { button, element } from "../shared/element.ts";
 import { countDeleted, type Deleted, type DeletedFolder, findDeletedFolders } from "./deleted_folders.ts";

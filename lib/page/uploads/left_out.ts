@@ -5,7 +5,7 @@ import {
   hasGeneratedSecret,
   isBuilt,
   privateExclusionReason,
-} from "../../protocol/records/excluded_names.ts";
+} from "../../file_kinds/excluded_names.ts";
 import { folderAbove, foldersAbove, isHeadersFile } from "../../protocol/records/name.ts";
 import { lastPart } from "../files/names.ts";
 import type { NamedFile } from "./dropped.ts";

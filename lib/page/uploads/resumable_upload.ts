@@ -1,5 +1,5 @@
 /**
- * Sends one file with the protocol tus (`lib/web/tus.ts`), and goes on after each break.
+ * Sends one file with the protocol tus (`lib/web/api/tus.ts`), and goes on after each break.
  *
  * The first request names the hash of the file. The server answers with an earlier upload of this file, or says that it
  * has the file. So the page stores nothing, and sends that request again after a break, a reload, or at another server.

@@ -7,7 +7,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { isStamp, type Stamp } from "../../ring/stamp.ts";
-import type { GpsRemoval } from "../photo_facts.ts";
+import type { GpsRemoval } from "../photo_replies.ts";
 import { factOf } from "../records/facts.ts";
 import { nameError } from "../records/name.ts";
 import { parseFields } from "../wire/frame.ts";
@@ -48,7 +48,7 @@ export interface AccessKey {
   readonly label?: string;
   /** For a link: the name of the person who has made it, for the guests. */
   readonly from?: string;
-  /** Whether photos and videos are sent without the GPS position where they were taken (`lib/files/photos/gps.ts`). */
+  /** Whether photos and videos are sent without the GPS position where they were taken (`lib/features/photos/formats/gps.ts`). */
   readonly hidesPlaces?: true;
   /** With `hidesPlaces`: whether documents are sent. Otherwise only files without a position for certain are sent. */
   readonly sendsOthers?: true;

@@ -40,16 +40,16 @@ interface InternalKind {
 const table = {
   /** Folders that may be empty, or are private (`marker.ts`). */
   markers: { prefix: "_ring/folders/", about: "path", isCopied: true },
-  /** The properties of WebDAV (`lib/web/dav/properties.ts`). */
+  /** The properties of WebDAV (`lib/features/webdav/properties.ts`). */
   properties: { prefix: "_ring/properties/", about: "path", isCopied: true },
-  /** The locks of files and folders (`lib/web/dav/locks.ts`). */
+  /** The locks of files and folders (`lib/features/webdav/locks.ts`). */
   locks: { prefix: "_ring/locks/", about: "path" },
 
-  /** Objects of S3 whose keys no file can have, from before the index (`lib/conversions/legacy_objects.ts`). */
+  /** Objects of S3 whose keys no file can have, from before the index (`lib/features/s3/legacy_objects.ts`). */
   objects: { prefix: "_ring/keys/", about: "object" },
-  /** The objects of S3 whose keys are not the names of their files (`lib/protocol/s3/object_key.ts`). */
+  /** The objects of S3 whose keys are not the names of their files (`lib/protocol/records/object_key.ts`). */
   objectIndex: { prefix: "_ring/notices/names/", about: "object" },
-  /** Unfinished uploads to S3 (`lib/web/s3/uploads.ts`), and their parts. */
+  /** Unfinished uploads to S3 (`lib/features/s3/uploads.ts`), and their parts. */
   uploads: { prefix: "_ring/uploads/", about: "bucket" },
   parts: { prefix: partsFolder, about: "upload" },
   /** Resumable uploads (`lib/files/uploads/`): their claims of space, their bytes, and their results. */

@@ -1,4 +1,4 @@
-/** The habits of a store (`lib/server/buckets/find_habits.ts`), as a mount and the answer to a LIST have them. */
+/** The habits of a store (`lib/features/buckets/find_habits.ts`), as a mount and the answer to a LIST have them. */
 import { objectOf, readBoolean } from "../field.ts";
 
 /** The behaviour of the store of a mounted folder. Amazon S3 has all three. */

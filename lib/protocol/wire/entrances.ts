@@ -1,7 +1,7 @@
 /** Entrances: the addresses of a ring that are given to people, in invitations and links. */
 import { type Address, isHidden, isLoopback, localAddressOf } from "../../ring/address.ts";
 import { isLive, type Member } from "../../ring/membership/member.ts";
-import { hasPublicHost } from "../public_hosts.ts";
+import { hasPublicHost } from "../../runtime/public_hosts.ts";
 import type { StatusAnswer } from "../requests.ts";
 
 const isIpAddress = /^[\d.]+$|^\[/;

@@ -21,7 +21,7 @@ import {
   readMissingFolder,
 } from "../internal_files/mirror_list.ts";
 import { readHabits } from "../internal_files/store_habits.ts";
-import { gpsRemovals } from "../photo_facts.ts";
+import { gpsRemovals } from "../photo_replies.ts";
 
 /** How long the answer to a WATCH waits for a change, in milliseconds. */
 export const watchMsMax = 10_000;

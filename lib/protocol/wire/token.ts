@@ -8,7 +8,7 @@
  * - A ticket is in a URL. A page gets it with the status of its server, and uses it to listen to the events of the
  *   other servers, for which the browser has no session. It permits nothing else, and has the nonce of the session.
  * - An upload ticket is in a header field. With it, the page goes on with its uploads at another server
- *   (`lib/web/tus.ts`).
+ *   (`lib/web/api/tus.ts`).
  * - A pass is in a URL, and starts a session: the code that `ring login` prints, or a share link with `?link=`
  *   (`link_ticket.ts` has the present form).
  *

@@ -9,7 +9,7 @@ import type { KeyRights } from "../../files/key_rights.ts";
 import { earlierVersions } from "../../files/versions/earlier_names.ts";
 import type { Share } from "../../protocol/http_replies.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { isHiddenFromGuests } from "../../protocol/records/secret_places.ts";
+import { isHiddenFromGuests } from "../../file_kinds/secret_places.ts";
 import { foldersAbove, isInternalFile, isWithin } from "../../protocol/records/name.ts";
 import { type Gain, gainedNamesMax, gainsMax } from "../../protocol/wire/judge_messages.ts";
 import { stampMillis } from "../../ring/stamp.ts";

@@ -17,7 +17,7 @@ import {
   type Store,
   StoreFailedError,
 } from "../../storage/store.ts";
-import type { ServedFolder } from "../buckets/served_folder.ts";
+import type { ServedFolder } from "../../files/served_folder.ts";
 import { describeProtection, refusalForLack } from "../driver/space_refusals.ts";
 import { EqualBody } from "../peers/bodies/equal_body.ts";
 import type { FolderParts } from "./folders.ts";

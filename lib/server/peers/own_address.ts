@@ -1,5 +1,5 @@
 /** The address of a server in the list of members: where it listens, what it advertises, or that of a hidden server. */
-import { isPublicAddress } from "../../protocol/public_hosts.ts";
+import { isPublicAddress } from "../../runtime/public_hosts.ts";
 import type { Credentials } from "../../protocol/wire/credentials.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import {

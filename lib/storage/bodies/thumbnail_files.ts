@@ -1,5 +1,5 @@
 /**
- * The thumbnails of photos (`lib/files/photos/thumbnails.ts`): files in `pictures/`, named by the SHA-256 of their
+ * The thumbnails of photos (`lib/features/photos/thumbnails/thumbnails.ts`): files in `pictures/`, named by the SHA-256 of their
  * photo.
  *
  * They are a cache of this server. No record refers to them, and they are removed with the body of their photo. They

@@ -11,8 +11,8 @@ import { hash } from "node:crypto";
 import { mountPartBytes, partBytesOf } from "../../protocol/internal_files/mount.ts";
 import { storedFieldNames } from "../../protocol/records/facts.ts";
 import type { ByteRange } from "../../protocol/requests.ts";
-import { encodeText } from "../../protocol/s3/aws_signature.ts";
-import { childElements } from "../../protocol/xml.ts";
+import { encodeText } from "../../runtime/aws_signature.ts";
+import { childElements } from "../../runtime/xml.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { BucketError, changedMeanwhile } from "./bucket_error.ts";
 import type {

@@ -2,7 +2,7 @@
  * Uploads whose parts come from elsewhere, for example from a client through several servers. The store keeps
  * everything about them, so a server that knows the ID of an upload can go on with it.
  */
-import { childElements } from "../../protocol/xml.ts";
+import { childElements } from "../../runtime/xml.ts";
 import type { ObjectFields, WriteCondition } from "./bucket_types.ts";
 import { bodyOf, etagIn, fieldsOf, skip, type StoreClient } from "./store_client.ts";
 import { joinMs, listOfParts, sendPart } from "./upload.ts";

@@ -8,8 +8,8 @@
 import { hash } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { quoteText } from "../../protocol/records/name.ts";
-import { emptyBodySha256, encodeText, signatureDate, signContent } from "../../protocol/s3/aws_signature.ts";
-import { childElements, readXml, textIn, type XmlElement, XmlError } from "../../protocol/xml.ts";
+import { emptyBodySha256, encodeText, signatureDate, signContent } from "../../runtime/aws_signature.ts";
+import { childElements, readXml, textIn, type XmlElement, XmlError } from "../../runtime/xml.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { joinText } from "../../runtime/joined_text.ts";
 import { BucketError, errorOfAnswer } from "./bucket_error.ts";

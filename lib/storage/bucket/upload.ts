@@ -6,7 +6,7 @@
 import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
 import { partsMax } from "../../protocol/internal_files/mount.ts";
-import { escapeXml } from "../../protocol/xml.ts";
+import { escapeXml } from "../../runtime/xml.ts";
 import { BucketError } from "./bucket_error.ts";
 import { type Body, bodyOf, type Call, etagIn, fieldsOf, skip, type StoreClient } from "./store_client.ts";
 

@@ -229,7 +229,7 @@ class Salvager {
   }
 }
 
-/** The columns of the table `records` in format 4 (`lib/conversions/store_formats.ts`). */
+/** The columns of the table `records` in format 4 (`lib/storage/database/old_formats.ts`). */
 const oldRecordColumns = [...["name", "stamp", "sha256", "size", "content_type", "deleted", "place", "checksum"]];
 
 /** Decodes a row of the table `records`, of format 4 too. */

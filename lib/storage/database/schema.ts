@@ -8,7 +8,7 @@
  * Source: SQLite, "Write-Ahead Logging" and "Pragma statements".
  */
 import type { DatabaseSync } from "node:sqlite";
-import { convertTables, oldFormats } from "../../conversions/store_formats.ts";
+import { convertTables, oldFormats } from "./old_formats.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { openSqlite } from "../../runtime/system/sqlite.ts";
 import { listOf, objectOf, readCount, readId, readStamp, readTrue } from "../../protocol/field.ts";

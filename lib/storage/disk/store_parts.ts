@@ -1,6 +1,6 @@
 /** Puts a store on disk together: creates its parts, and connects them. `../DESIGN.md` explains how they work. */
 import type { DatabaseSync } from "node:sqlite";
-import { ConvertedRecords, hasOldTables } from "../../conversions/store_formats.ts";
+import { ConvertedRecords, hasOldTables } from "../database/old_formats.ts";
 import { type FileRecord, hasLargeBody } from "../../ring/file_record.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import { ThumbnailFiles } from "../bodies/thumbnail_files.ts";

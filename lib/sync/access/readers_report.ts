@@ -16,7 +16,7 @@ import {
   namesText,
   quoteText,
 } from "../../protocol/records/name.ts";
-import { isBuildChunk } from "../../protocol/records/hashed_name.ts";
+import { isBuildChunk } from "../../file_kinds/hashed_name.ts";
 import type { Gain, ReachingKey, Visitors } from "../../protocol/requests.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";

@@ -1,6 +1,6 @@
 /** Plans a deploy from what `observe.ts` has seen. It uses no disk, network or clock, and prints nothing. */
 import type { ReaderMap } from "../../client/reader_map.ts";
-import { isPage } from "../../protocol/change_order.ts";
+import { isPage } from "../../files/change_order.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isWithin } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";

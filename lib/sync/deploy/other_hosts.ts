@@ -4,7 +4,7 @@
  */
 import type { ReaderMap } from "../../client/reader_map.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
-import { otherHostNames } from "../../protocol/records/excluded_names.ts";
+import { otherHostNames } from "../../file_kinds/excluded_names.ts";
 import { isWithin, namesText } from "../../protocol/records/name.ts";
 import type { Privacy } from "../../protocol/requests.ts";
 import type { LocalFiles } from "../folder/local_files.ts";

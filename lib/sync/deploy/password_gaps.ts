@@ -7,7 +7,7 @@ import { isContent } from "../../files/site/documents.ts";
 import { pagesOfData } from "../../files/site/page_data.ts";
 import { fixedStartOf, rulePathOf } from "../../files/site/path_table.ts";
 import { likeHeaders, type SiteHeaders } from "../../files/site/site_headers.ts";
-import { isPage } from "../../protocol/change_order.ts";
+import { isPage } from "../../files/change_order.ts";
 import {
   folderAbove,
   foldersAbove,

@@ -6,7 +6,7 @@
  * compares what the pages say. Names only choose the pages to compare.
  */
 import type { Remote } from "../../client/remote.ts";
-import { isPage } from "../../protocol/change_order.ts";
+import { isPage } from "../../files/change_order.ts";
 import { folderAbove, foldersAbove, indexName, quoteText } from "../../protocol/records/name.ts";
 import { decodeText } from "../../runtime/text.ts";
 import { PasswordRules } from "../access/password_rules.ts";

@@ -17,7 +17,7 @@ import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf, factsBytesMax } from "../../protocol/records/facts.ts";
 import { foldersAbove, foldersOf, isLongerThan, namesText } from "../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
-import { repositoryOf, repositoryParts } from "../../protocol/records/program_files.ts";
+import { repositoryOf, repositoryParts } from "../../file_kinds/program_files.ts";
 import type { Privacy } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { countText, numberText } from "../../runtime/counts.ts";

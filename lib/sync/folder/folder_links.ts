@@ -2,7 +2,7 @@
  * Symbolic links to folders, such as mike's `latest -> 2.0`. A deploy of a site uploads the files of the target again,
  * under the name of the link. All names here are those in the ring, and end in a slash.
  */
-import { otherHostNames } from "../../protocol/records/excluded_names.ts";
+import { otherHostNames } from "../../file_kinds/excluded_names.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { realPath } from "../../runtime/system/files.ts";

@@ -5,8 +5,8 @@ import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { redirectsName } from "../../files/site/redirects.ts";
 import { type Audience, audienceRule, type PlaceAudience } from "../../protocol/audiences.ts";
-import { confidentialIn, keyBytesMax } from "../../protocol/records/confidential.ts";
-import { type ExclusionReason, exclusionReason, isForNewFiles } from "../../protocol/records/excluded_names.ts";
+import { confidentialIn, keyBytesMax } from "../../file_kinds/confidential.ts";
+import { type ExclusionReason, exclusionReason, isForNewFiles } from "../../file_kinds/excluded_names.ts";
 import {
   folderAbove,
   foldersAbove,

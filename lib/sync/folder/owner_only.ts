@@ -7,7 +7,7 @@
  *    and to copies (`lib/files/access/owner_marks.ts`).
  * 3. A marked file is closed when it arrives on a disk, unless it is published, or its folder has the setgid bit: those
  *    are meant to be shared.
- * 4. Only a `chmod` that a mirror sees ends the mark, with the fact `opened` (`../mirror/plan.ts`). It has to let all
+ * 4. Only a `chmod` that a mirror sees ends the mark, with the fact `opened` (`../../features/mirror/plan.ts`). It has to let all
  *    users read: a group, or a user in an ACL, would not be the same on another computer.
  *
  * In all other respects, a replaced file keeps its mode, and a new one gets that of any new file in its folder.

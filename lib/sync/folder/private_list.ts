@@ -20,7 +20,7 @@ import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { foldersAbove, isWithin, nameError, quotePath, quoteText } from "../../protocol/records/name.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { isInvalidText } from "../../runtime/text.ts";
-import { LeftPasswords } from "../backup/backup_readers.ts";
+import { LeftPasswords } from "./backup_readers.ts";
 import { LocalError } from "../local_error.ts";
 import { outermostOf } from "../places.ts";
 import { leadsToFolder } from "./folder_links.ts";

@@ -19,13 +19,13 @@ import {
   isForNewFiles,
   privateExclusionReason,
   type UploadedFolder,
-} from "../../protocol/records/excluded_names.ts";
+} from "../../file_kinds/excluded_names.ts";
 import { foldersOf, isHeadersFile } from "../../protocol/records/name.ts";
 import { containsSecret, type Fingerprint } from "../../protocol/wire/fingerprint.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { decodeText, isInvalidText } from "../../runtime/text.ts";
 import { ifFound, isDataDirectory } from "../../storage/system/data_directory.ts";
-import { backupListName } from "../backup/backup_list.ts";
+import { backupListName } from "./backup_list.ts";
 import { LocalError, repairAdvice } from "../local_error.ts";
 import { ignoreFileName, readConfidential } from "./excluded_files.ts";
 import { privateListName } from "./private_list.ts";

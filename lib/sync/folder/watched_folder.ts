@@ -3,7 +3,7 @@
  * another one. `folder_watcher.ts` has the events, and decides when all files are scanned.
  */
 import { audienceRule, type PlaceAudience } from "../../protocol/audiences.ts";
-import { isForNewFiles } from "../../protocol/records/excluded_names.ts";
+import { isForNewFiles } from "../../file_kinds/excluded_names.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import { realPath } from "../../runtime/system/files.ts";
 import { type Clock, systemClock } from "../../runtime/clock.ts";

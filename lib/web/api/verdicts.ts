@@ -6,7 +6,7 @@ import type { VerdictCounts } from "../../protocol/http_replies.ts";
 import { isInternalFile, isWithin, nameError } from "../../protocol/records/name.ts";
 import type { Verdict } from "../../protocol/requests.ts";
 import { emptySha256, pageRecordsMax } from "../../ring/file_record.ts";
-import { readMoveList } from "../dav/move_list.ts";
+import { readMoveList } from "./move_list.ts";
 import { jsonReply, type Reply } from "../http/reply.ts";
 import type { ActionContext } from "./actions.ts";
 

@@ -8,7 +8,7 @@
  * It also cannot connect while its address is gone, as that of a VPN may be for a while. This needs no workaround: the
  * socket accepts connections again when the address returns.
  *
- * To find out whether a newer Deno needs this, disable the check, and run `tests/server/web_shortage_slow_test.ts` many
+ * To find out whether a newer Deno needs this, disable the check, and run `tests/server/ports/web_shortage_slow_test.ts` many
  * times. If the server always serves again, the check can go.
  */
 import type { Server } from "node:http";

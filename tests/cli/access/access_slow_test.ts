@@ -6,7 +6,7 @@ import { type AccessRow, accessRowsMax } from "../../../lib/protocol/wire/comput
 import { ComputerKeeper } from "../../../lib/server/access/computers/computer_keeper.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ask, encodeRequest } from "../../web/exchange.ts";
-import { askPage } from "../trash/household.ts";
+import { askPage } from "../history/trash/household.ts";
 import { CollectingContext, type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 import { parseRun } from "../parse.ts";
 import { addServer, portOf, put, untilAway } from "./household.ts";

@@ -3,13 +3,13 @@ import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes 
 import { acceptInvitation } from "../../../lib/client/invitation.ts";
 import { connect } from "../../../lib/library/library.ts";
 import { type Forgotten, secretUsesMax } from "../../../lib/protocol/wire/computer_messages.ts";
-import { tusPath } from "../../../lib/web/tus.ts";
+import { tusPath } from "../../../lib/web/api/tus.ts";
 import { parseInvitation } from "../../../lib/protocol/wire/invitation.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { ip, untilAlive } from "../../server/ring.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ask } from "../../web/exchange.ts";
-import { s3Client } from "../../web/s3/s3_client.ts";
+import { s3Client } from "../../features/s3/s3_client.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
 import { addServer, backdate, crash, forget, portOf, redeem, untilAway } from "./household.ts";

@@ -5,7 +5,7 @@ import { RingError } from "../../../lib/client/ring_error.ts";
 import { clientSecretIn } from "../../../lib/protocol/internal_files/access_key.ts";
 import { pageRecordsMax } from "../../../lib/ring/file_record.ts";
 import { ask, type HttpRequest } from "../../web/exchange.ts";
-import { signedRequest } from "../../web/s3/s3_client.ts";
+import { signedRequest } from "../../features/s3/s3_client.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 
 /** Ben, who has a key. */

@@ -1,7 +1,7 @@
 /** A user on a computer with a configuration folder of their own, who types commands in this process. */
 import { assert } from "@std/assert";
 import { findRing } from "../../../lib/cli/connection/find_ring.ts";
-import type { CommonSettings } from "../../../lib/cli/flags/common_flags.ts";
+import type { CommonSettings } from "../../../lib/cli/connection/common_flags.ts";
 import { perform } from "../../../lib/cli/runner.ts";
 import { makeInvitation } from "../../../lib/client/invitation.ts";
 import { type JoinedRing, JoinedRings } from "../../../lib/library/joined_rings.ts";

@@ -1,9 +1,9 @@
 /** A key belongs to the name of its folder, so a move names the keys that stay behind. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { PlayedMirrors } from "../../sync/mirror/played_mirrors.ts";
-import { type } from "../../sync/mirror/renames.ts";
+import { PlayedMirrors } from "../../features/mirror/played_mirrors.ts";
+import { type } from "../../features/mirror/renames.ts";
 import { ask } from "../../web/exchange.ts";
-import { put } from "../trash/household.ts";
+import { put } from "../history/trash/household.ts";
 import { testAsOwner, testWithoutSite } from "../owner.ts";
 import { portOf } from "./household.ts";
 

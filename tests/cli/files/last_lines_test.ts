@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { printLastLines } from "../../../lib/cli/files/last_lines.ts";
+import { printLastLines } from "../../../lib/cli/steps/last_lines.ts";
 import { previewUrls } from "../../../lib/cli/files/publish.ts";
 import { refusal } from "../../../lib/client/answer.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";

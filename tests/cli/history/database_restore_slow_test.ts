@@ -3,7 +3,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { DatabaseSync } from "node:sqlite";
 import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import { stampMillis } from "../../../lib/ring/stamp.ts";
-import { askPage } from "../trash/household.ts";
+import { askPage } from "./trash/household.ts";
 import { type Owner, testWithoutSite } from "../owner.ts";
 
 interface Version {

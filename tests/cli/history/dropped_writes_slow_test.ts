@@ -4,7 +4,7 @@ import { RingClient } from "../../../lib/client/client.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { replaceMethod } from "../../server/double.ts";
-import { contents } from "../trash/household.ts";
+import { contents } from "./trash/household.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 
 const photoBytes = 20_000;

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { describeFailure } from "../../../lib/cli/failure.ts";
 import type { RunningServer } from "../../../lib/server/options.ts";
 import { atPage } from "../../server/access/site_ring.ts";
-import { checkIntervalMs, startSecond } from "../../server/club.ts";
+import { checkIntervalMs, startSecond } from "../../server/access/club.ts";
 import { untilAlive } from "../../server/ring.ts";
 import { SmallDisk } from "../../storage/small_disk.ts";
 import { eventually } from "../../support/eventually.ts";

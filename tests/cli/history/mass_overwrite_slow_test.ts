@@ -1,7 +1,7 @@
 /** A single backup after most files were overwritten, and an undo after a program's upload. */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { existsSync } from "node:fs";
-import { readBackupList, writeBackupList } from "../../../lib/sync/backup/backup_list.ts";
+import { readBackupList, writeBackupList } from "../../../lib/sync/folder/backup_list.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 
 const dayMs = 86_400_000;

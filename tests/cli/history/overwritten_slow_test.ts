@@ -1,11 +1,11 @@
 /** A program overwrites photos that take 60 % of the room, with and without `--keep-at-least`. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { stateOfProblem } from "../../../lib/status/problems.ts";
-import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
+import { listBackups } from "../../../lib/features/backup/kept_backups.ts";
 import { largeDeletionBytes } from "../../../lib/status/units.ts";
 import { SmallDisk } from "../../storage/small_disk.ts";
 import { eventually } from "../../support/eventually.ts";
-import { askPage, contents } from "../trash/household.ts";
+import { askPage, contents } from "./trash/household.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 
 const photoBytes = 200_000;

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { purge } from "../../../lib/cli/history/purge.ts";
 import { eventually } from "../../support/eventually.ts";
 import { needs } from "../../support/permission.ts";
-import { asideTexts } from "../../sync/mirror/folder_texts.ts";
+import { asideTexts } from "../../features/mirror/folder_texts.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 
 /** Lets the folders `docs` and `music` be mirrors that are off. */

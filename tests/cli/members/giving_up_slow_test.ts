@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import type { Problem } from "../../../lib/protocol/requests.ts";
 import { giveUpHome, large, putAtHome, stopHome, testAtSmallServer, untilRented } from "../../server/small_server.ts";
-import { checkIntervalMs } from "../../server/club.ts";
+import { checkIntervalMs } from "../../server/access/club.ts";
 import { ip, untilAlive } from "../../server/ring.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { eventually } from "../../support/eventually.ts";

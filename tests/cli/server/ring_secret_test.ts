@@ -1,7 +1,7 @@
 import { assertEquals, assertMatch, assertNotEquals, assertRejects, assertThrows } from "@std/assert";
 import { parseServerCommand, type ServeCommand } from "../../../lib/cli/server/server_flags.ts";
 import { findRingSecret, type RingSecret } from "../../../lib/cli/server/ring_secret.ts";
-import { readSettings } from "../../../lib/cli/server/server_folder.ts";
+import { readSettings } from "../../../lib/cli/connection/server_folder.ts";
 import { SettingsOnTrial } from "../../../lib/cli/server/settings_on_trial.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { makeDirectory } from "../../../lib/storage/system/data_directory.ts";

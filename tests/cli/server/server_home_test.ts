@@ -2,7 +2,7 @@ import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { resolve } from "node:path";
 import { tryAtHome, withSavedFlags } from "../../../lib/cli/server/server_home.ts";
 import { parseServerCommand, type ServeCommand } from "../../../lib/cli/server/server_flags.ts";
-import { saveFlags, savePort } from "../../../lib/cli/server/server_folder.ts";
+import { saveFlags, savePort } from "../../../lib/cli/connection/server_folder.ts";
 import { isStopping, markStopping, stopMsMax } from "../../../lib/cli/server/stopping.ts";
 import { downloadsTimeoutMs } from "../../../lib/server/server.ts";
 import { type RunningServer, ServerError } from "../../../lib/server/options.ts";

@@ -1,7 +1,7 @@
 /** The end of `ring service --install`, with a server that has its folder where a service has it. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { dirname } from "node:path";
-import { folderOf, saveSettings } from "../../../lib/cli/server/server_folder.ts";
+import { folderOf, saveSettings } from "../../../lib/cli/connection/server_folder.ts";
 import { printServiceHealth } from "../../../lib/cli/service/install_service.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { AuthorityOptions } from "../../../lib/server/options.ts";

@@ -3,7 +3,7 @@ import { parseServerCommand } from "../../../lib/cli/server/server_flags.ts";
 import { assertNoDataLeft } from "../../../lib/cli/server/service_data.ts";
 import { mergeSettings, withoutInvitation } from "../../../lib/cli/service/install_service.ts";
 import { privatePartOf, serviceUnit } from "../../../lib/cli/service/service.ts";
-import { childElements, readXml, textIn } from "../../../lib/protocol/xml.ts";
+import { childElements, readXml, textIn } from "../../../lib/runtime/xml.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { LocalError } from "../../../lib/sync/local_error.ts";
 import { shellWord } from "../../../lib/sync/words.ts";

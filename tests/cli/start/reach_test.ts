@@ -1,6 +1,6 @@
 /** Which hosts each command may reach. `tests/e2e/build/` shows that Deno enforces it. */
 import { assertEquals, assertThrows } from "@std/assert";
-import { folderOf, saveSettings, serviceFolderOf } from "../../../lib/cli/server/server_folder.ts";
+import { folderOf, saveSettings, serviceFolderOf } from "../../../lib/cli/connection/server_folder.ts";
 import { HostListError, privateHosts } from "../../../lib/cli/start/hosts.ts";
 import { type BuiltReach, type Reach, reachOf } from "../../../lib/cli/start/reach.ts";
 import { JoinedRings } from "../../../lib/library/joined_rings.ts";

@@ -1,7 +1,7 @@
 /** Makes photos like those of a camera: JPEG files with a preview and a date. The browser draws them. */
 import { Buffer } from "node:buffer";
 import type { Page } from "playwright-core";
-import { exifSegment } from "../../page/exif.ts";
+import { exifSegment } from "../../features/photos/page/exif.ts";
 
 /** When all photos were taken. */
 export const takenAt = new Date("2024-07-14T15:30:00+02:00");

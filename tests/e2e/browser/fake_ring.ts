@@ -2,7 +2,7 @@
  * A fake ring: servers that send only the events that a test chooses, for states that are rare in a real ring. Each
  * server listens at its own port, and serves the page like a real server.
  */
-import { filterByWords } from "../../../lib/protocol/records/word_search.ts";
+import { filterByWords } from "../../../lib/storage/word_search.ts";
 import { createHash } from "node:crypto";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";

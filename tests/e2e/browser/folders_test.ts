@@ -1,6 +1,6 @@
 /** Empty folders, taken names and the history, as the owner meets them while tidying up. */
 import { assert, assertEquals } from "@std/assert";
-import { jpeg } from "../../files/photos/samples.ts";
+import { jpeg } from "../../features/photos/samples.ts";
 import { startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { openAsOwner } from "./owner_page.ts";

@@ -1,6 +1,6 @@
 /** An album as its guests and its owner see it: days, tiles with two files, the viewer, and what is shared. */
 import { assert, assertEquals } from "@std/assert";
-import { film, jpeg, png } from "../../files/photos/samples.ts";
+import { film, jpeg, png } from "../../features/photos/samples.ts";
 import { eventually } from "../../support/eventually.ts";
 import { chosenFile, startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";

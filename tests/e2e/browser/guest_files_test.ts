@@ -5,7 +5,7 @@ import { createKey, keyFileOf, passwordOf } from "../../../lib/protocol/internal
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ask } from "../../web/exchange.ts";
-import { portOf, secretKey, startS3Ring } from "../../web/s3/s3_ring.ts";
+import { portOf, secretKey, startS3Ring } from "../../features/s3/s3_ring.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 
 /** A sound of eight samples. */

@@ -1,6 +1,6 @@
 /** The owner and the guests of a link see which files it holds back. */
 import { assertEquals } from "@std/assert";
-import { join, jpeg, png, xmp } from "../../files/photos/samples.ts";
+import { join, jpeg, png, xmp } from "../../features/photos/samples.ts";
 import { startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { openAsOwner } from "./owner_page.ts";

@@ -1,6 +1,6 @@
 /** The web UI of a small server that knows the names of the files of its larger peer, which is off. */
 import { assertEquals } from "@std/assert";
-import { jpeg } from "../../files/photos/samples.ts";
+import { jpeg } from "../../features/photos/samples.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";

@@ -1,7 +1,7 @@
 /** Paints the photos for the picture in the README: mountains at a lake. The browser draws them. */
 import { Buffer } from "node:buffer";
 import type { Page } from "playwright-core";
-import { exifSegment } from "../../page/exif.ts";
+import { exifSegment } from "../../features/photos/page/exif.ts";
 
 /** The colours of the sky, the horizon, and the nearest mountains. */
 const moods = [

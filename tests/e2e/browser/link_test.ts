@@ -1,7 +1,7 @@
 /** The address of a link in a browser: without cookies, beside the owner's login, and while its album is renamed. */
 import { assertEquals } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { png } from "../../files/photos/samples.ts";
+import { png } from "../../features/photos/samples.ts";
 import { eventually } from "../../support/eventually.ts";
 import { Machine } from "../ring_process.ts";
 import { pageOrigin } from "../web_front.ts";

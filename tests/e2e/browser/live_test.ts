@@ -1,7 +1,7 @@
 /** An open page equals a reloaded one, whatever another device changes. */
 import { assertEquals } from "@std/assert";
 import type { Browser, Page } from "playwright-core";
-import { jpeg } from "../../files/photos/samples.ts";
+import { jpeg } from "../../features/photos/samples.ts";
 import { eventually } from "../../support/eventually.ts";
 import { MirroredFolder } from "../mirror/mirrored_folder.ts";
 import { pageOrigin } from "../web_front.ts";

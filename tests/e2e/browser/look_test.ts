@@ -2,7 +2,7 @@
  * The look of albums: a guest's first paint, covers, and the owner's album with its history. One server has them all.
  */
 import { assert, assertEquals } from "@std/assert";
-import { film, jpeg } from "../../files/photos/samples.ts";
+import { film, jpeg } from "../../features/photos/samples.ts";
 import { eventually } from "../../support/eventually.ts";
 import { chosenFile, phone, startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";

@@ -1,7 +1,7 @@
 /** Every message and its buttons can be seen and reached, and each user sees only controls that are of use. */
 import { assert, assertEquals } from "@std/assert";
 import type { Page } from "playwright-core";
-import { jpeg } from "../../files/photos/samples.ts";
+import { jpeg } from "../../features/photos/samples.ts";
 import { eventually } from "../../support/eventually.ts";
 import { chosenFile, startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";

@@ -1,6 +1,6 @@
 /** The files of one photo stay together on the page. */
 import { assertEquals } from "@std/assert";
-import { film, jpeg } from "../../files/photos/samples.ts";
+import { film, jpeg } from "../../features/photos/samples.ts";
 import { startAlbum } from "./album.ts";
 import { needsBrowser, openBrowser } from "./browser.ts";
 import { openAsOwner } from "./owner_page.ts";

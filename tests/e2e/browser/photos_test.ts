@@ -1,7 +1,7 @@
 /** Photos and videos: tiles in the list, and one after the other in full size. */
 import { assertEquals } from "@std/assert";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
-import { jpeg, png } from "../../files/photos/samples.ts";
+import { jpeg, png } from "../../features/photos/samples.ts";
 import { eventually } from "../../support/eventually.ts";
 import { Machine } from "../ring_process.ts";
 import { webOrigin } from "../web_front.ts";

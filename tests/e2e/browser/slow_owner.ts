@@ -1,6 +1,6 @@
 /** The owner's page on a line that a test can hold up, with the steps of an impatient user. */
 import type { Page } from "playwright-core";
-import { png } from "../../files/photos/samples.ts";
+import { png } from "../../features/photos/samples.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startAlbum } from "./album.ts";
 import { openBrowser } from "./browser.ts";

@@ -2,11 +2,11 @@
 import { assertEquals, assertMatch, assertNotEquals, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import type { BackedFile } from "../../../lib/sync/backup/backup_list.ts";
-import { backedFile, listRecords } from "../../../lib/sync/backup/backup_records.ts";
+import type { BackedFile } from "../../../lib/sync/folder/backup_list.ts";
+import { backedFile, listRecords } from "../../../lib/features/backup/backup_records.ts";
 import type { Ring } from "../../server/ring.ts";
 import { ask } from "../../web/exchange.ts";
-import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "../../web/s3/s3_ring.ts";
+import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "../../features/s3/s3_ring.ts";
 import { type CommandResult, Machine } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 

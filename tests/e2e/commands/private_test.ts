@@ -6,7 +6,7 @@ import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import type { Ring } from "../../server/ring.ts";
 import { needs } from "../../support/permission.ts";
 import { ask, type HttpAnswer } from "../../web/exchange.ts";
-import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "../../web/s3/s3_ring.ts";
+import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "../../features/s3/s3_ring.ts";
 import { Machine } from "../ring_process.ts";
 
 const secretFields = { "Authorization": `Bearer ${secretKey}` };

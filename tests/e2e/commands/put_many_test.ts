@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { startSampleStore } from "../../storage/bucket/sample_store.ts";
 import { ask } from "../../web/exchange.ts";
-import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "../../web/s3/s3_ring.ts";
+import { clientOf, portOf, secretKey, startS3Ring, textsIn } from "../../features/s3/s3_ring.ts";
 import type { Machine, ServerProcess } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { webUrl } from "../web_front.ts";

@@ -5,7 +5,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { reserveBytes } from "../../../lib/storage/space/disk_space.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
-import { assertHasAll, copyAsAfterCrash, fillLongLog } from "../../storage/long_logs.ts";
+import { assertHasAll, copyAsAfterCrash, fillLongLog } from "../../storage/database/long_logs.ts";
 import { tombstone } from "../../storage/sample.ts";
 import { fillDisk } from "./fill_disk.ts";
 

@@ -14,7 +14,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { dirname } from "node:path";
 import { HttpConnection, type HttpRequest } from "../../web/exchange.ts";
-import { type S3Call, signedRequest } from "../../web/s3/s3_client.ts";
+import { type S3Call, signedRequest } from "../../features/s3/s3_client.ts";
 import type { Machine, ServerProcess } from "../ring_process.ts";
 import { webUrl } from "../web_front.ts";
 

@@ -1,6 +1,6 @@
 /** Today's program goes on in a folder that a release has mirrored. */
 import { assertEquals } from "@std/assert";
-import { asideTexts } from "../../sync/mirror/folder_texts.ts";
+import { asideTexts } from "../../features/mirror/folder_texts.ts";
 import { listNames } from "../direct_client.ts";
 import { unpackMirror } from "./mirror.ts";
 import { releasesWithHousehold, testReleasedData } from "./release.ts";

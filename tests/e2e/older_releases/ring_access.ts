@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { eventually } from "../../support/eventually.ts";
 import { HttpConnection, type HttpRequest } from "../../web/exchange.ts";
-import { signedRequest } from "../../web/s3/s3_client.ts";
+import { signedRequest } from "../../features/s3/s3_client.ts";
 import type { Machine, ServerOptions, ServerProcess } from "../ring_process.ts";
 import { webUrl } from "../web_front.ts";
 

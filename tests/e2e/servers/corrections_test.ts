@@ -3,7 +3,7 @@
  * one.
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { readSettings } from "../../../lib/cli/server/server_folder.ts";
+import { readSettings } from "../../../lib/cli/connection/server_folder.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { Authority, needsOpenssl } from "../../support/certificate_authority.ts";
 import { eventually } from "../../support/eventually.ts";

@@ -12,7 +12,7 @@ import { needsPebble, Pebble, pollMs } from "../../certificates/acme/pebble.ts";
 import { testAsOwner } from "../../cli/owner.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ip, untilAlive } from "../../server/ring.ts";
-import { checkIntervalMs, openClub, split, startSecond, untilStatus, withoutBodies } from "../../server/club.ts";
+import { checkIntervalMs, openClub, split, startSecond, untilStatus, withoutBodies } from "../../server/access/club.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_port.ts";
 import { TempDirectory } from "../../support/temp_directory.ts";

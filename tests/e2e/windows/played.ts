@@ -14,7 +14,7 @@ import metadata from "../../../package.json" with { type: "json" };
 import { type Machine, waitForRing } from "../ring_process.ts";
 import { testOnMachine } from "../test_on_machine.ts";
 import { eventually } from "../../support/eventually.ts";
-import { png } from "../../files/photos/samples.ts";
+import { png } from "../../features/photos/samples.ts";
 import { home, Laptop } from "./laptop.ts";
 
 /** How long anything may take, in milliseconds: Wine is slow. */

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { chooseStatus } from "../../../lib/files/access/chosen_fields.ts";
-import { hasPublicHost } from "../../../lib/protocol/public_hosts.ts";
+import { hasPublicHost } from "../../../lib/runtime/public_hosts.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 
 function urlOf(owner: Owner, path: string): string {

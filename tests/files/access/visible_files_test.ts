@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { visibleFiles } from "../../../lib/files/access/visible_files.ts";
 import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
-import { indexNameOf, legacyNameOf } from "../../../lib/protocol/s3/object_key.ts";
+import { indexNameOf, legacyNameOf } from "../../../lib/protocol/records/object_key.ts";
 import { purgedFolder } from "../../../lib/ring/file_record.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
 

@@ -8,7 +8,7 @@ import { headersProblem, SiteHeaders } from "../../../lib/files/site/site_header
 import { testAsOwner } from "../../cli/owner.ts";
 import { recordLog } from "../../server/recorded_log.ts";
 import { ask } from "../../web/exchange.ts";
-import { portOf } from "../../web/s3/s3_ring.ts";
+import { portOf } from "../../features/s3/s3_ring.ts";
 
 const unusable = [
   "/*:",

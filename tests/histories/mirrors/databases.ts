@@ -1,5 +1,5 @@
 /** The situations with an SQLite database (`situations.ts`). */
-import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts";
+import { isConflictCopy } from "../../../lib/file_kinds/excluded_names.ts";
 import type { Content } from "../names.ts";
 import type { MachineName } from "./machines.ts";
 import { act, comeToRest, otherThan, putInRing } from "./scenes.ts";

@@ -1,5 +1,5 @@
 /** The random choices of a history with mirrors. */
-import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts";
+import { isConflictCopy } from "../../../lib/file_kinds/excluded_names.ts";
 import type { Random } from "../../../lib/simulator/random.ts";
 import type { Model } from "../model.ts";
 import { type Content, foldersOf } from "../names.ts";

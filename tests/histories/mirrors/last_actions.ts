@@ -9,7 +9,7 @@
  *
  * An action is looked for in the folder of its person. When the mirror has rested, it is looked for in the ring.
  */
-import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts";
+import { isConflictCopy } from "../../../lib/file_kinds/excluded_names.ts";
 import { type Content, foldersOf } from "../names.ts";
 import type { Machine, MirroredRing } from "./machine.ts";
 

@@ -1,6 +1,6 @@
 /** A machine: a folder, a network that may fail, a clock of its own, and a mirror that may be running. */
 import { resolve } from "node:path";
-import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts";
+import { isConflictCopy } from "../../../lib/file_kinds/excluded_names.ts";
 import type { ClientRequest } from "../../../lib/protocol/requests.ts";
 import type { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { Exception } from "../exceptions.ts";

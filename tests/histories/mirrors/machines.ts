@@ -14,7 +14,7 @@
  * (`watched_disk.ts`).
  */
 import { existsSync } from "node:fs";
-import { isConflictCopy } from "../../../lib/protocol/records/excluded_names.ts";
+import { isConflictCopy } from "../../../lib/file_kinds/excluded_names.ts";
 import { isInternalFile } from "../../../lib/protocol/records/name.ts";
 import { isMirrorCommand, originOf } from "../../../lib/protocol/records/origin.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";

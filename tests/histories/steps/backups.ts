@@ -1,6 +1,6 @@
 /** Steps with backups of a new ring: from a server that lacks files, and night after night. */
-import { readBackupList } from "../../../lib/sync/backup/backup_list.ts";
-import { listBackups } from "../../../lib/sync/backup/kept_backups.ts";
+import { readBackupList } from "../../../lib/sync/folder/backup_list.ts";
+import { listBackups } from "../../../lib/features/backup/kept_backups.ts";
 import { exists } from "../../../lib/sync/folder/write_file.ts";
 import { withHeldPages } from "../../server/held_pages.ts";
 import type { Actor, Result } from "../actor.ts";

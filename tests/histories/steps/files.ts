@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
-import { hmac, signatureDate, signingKeyOf } from "../../../lib/protocol/s3/aws_signature.ts";
+import { hmac, signatureDate, signingKeyOf } from "../../../lib/runtime/aws_signature.ts";
 import type { Actor, Result } from "../actor.ts";
 import { type Fields, fieldsIn } from "../http_connection.ts";
 import type { Files, Write } from "../model.ts";

@@ -2,7 +2,7 @@
  * Steps that only read, and are too many to send after every step. They must change nothing, must not crash, and must
  * show nobody the content of a file that this person may not read.
  */
-import { operations } from "../../../lib/web/s3/operations.ts";
+import { operations } from "../../../lib/features/s3/operations.ts";
 import type { Actor, Result } from "../actor.ts";
 import { hurry, waitUntil } from "../clock.ts";
 import { noteRequest } from "../coverage.ts";

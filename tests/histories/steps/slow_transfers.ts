@@ -5,7 +5,7 @@
  * The sizes are a hundredth of the real ones, and the times are real: a part takes 13 s, as 8 MB do at 5 Mbit/s.
  */
 import { partsFolder } from "../../../lib/ring/file_record.ts";
-import { md5, partList } from "../../web/s3/multipart.ts";
+import { md5, partList } from "../../features/s3/multipart.ts";
 import type { Actor } from "../actor.ts";
 import { passTime, waitUntil } from "../clock.ts";
 import { Ring, type S3Request, type Server } from "../servers.ts";

@@ -1,5 +1,5 @@
 /** Situations that begin and end in a ring without troubles. So each knows exactly which messages have to come. */
-import { reportInstallation } from "../../../lib/sync/backup/backup_report.ts";
+import { reportInstallation } from "../../../lib/features/backup/backup_report.ts";
 import { hurry, passLongTime, passTime } from "../clock.ts";
 import type { Step } from "../script.ts";
 import { askHealth } from "../status_model.ts";

@@ -1,5 +1,5 @@
 /** The mirror in a history with troubles. Its folder is empty: only its reports matter here. */
-import { mirrorFolder } from "../../../lib/cli/mirror/mirror.ts";
+import { mirrorFolder } from "../../../lib/features/mirror/cli/mirror.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { CollectingContext } from "../../cli/owner.ts";
 import { parseMirror } from "../../cli/parse.ts";

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { isUtf8 } from "node:buffer";
-import { Utf8Check } from "../../../lib/protocol/records/content_type.ts";
+import { Utf8Check } from "../../../lib/file_kinds/content_type.ts";
 import fc from "../../support/property.ts";
 
 const encoder = new TextEncoder();

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { mirrorUnit } from "../../../lib/cli/service/mirror_service.ts";
 import { serviceUnit } from "../../../lib/cli/service/service.ts";
-import { readXml, type XmlElement } from "../../../lib/protocol/xml.ts";
+import { readXml, type XmlElement } from "../../../lib/runtime/xml.ts";
 import { expandPattern } from "../../../lib/runtime/system/patterns.ts";
 import { windowsCandidates } from "../../../lib/runtime/system/processes.ts";
 import { findUnusable, taskXml } from "../../../lib/runtime/system/task_scheduler.ts";

@@ -1,5 +1,5 @@
 /**
- * Clients with a key at the ring's port. The table in `tests/server/ring_port_access_slow_test.ts` says which messages
+ * Clients with a key at the ring's port. The table in `tests/server/access/ring_port_access_slow_test.ts` says which messages
  * they may send.
  */
 import { assertEquals, assertRejects } from "@std/assert";

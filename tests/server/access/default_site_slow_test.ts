@@ -3,7 +3,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ask } from "../../web/exchange.ts";
-import { startSecond } from "../club.ts";
+import { startSecond } from "./club.ts";
 
 const options = { server: { defaultSite: "www/" } };
 

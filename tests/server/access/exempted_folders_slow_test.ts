@@ -1,7 +1,7 @@
 /** The lines that exempt another public folder from the site's password end no password that this folder has set. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
-import { mountFolder, openStore } from "../buckets/mounted_ring.ts";
+import { mountFolder, openStore } from "../../features/buckets/mounted_ring.ts";
 import { atPage, fill, statusesOf } from "./site_ring.ts";
 
 const ruleFor = (path: string) => `${path}\n  Basic-Auth: ada:secret\n`;

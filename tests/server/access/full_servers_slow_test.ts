@@ -7,7 +7,7 @@ import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ask, type HttpRequest } from "../../web/exchange.ts";
 import { ip, untilAlive } from "../ring.ts";
-import { checkIntervalMs, startSecond } from "../club.ts";
+import { checkIntervalMs, startSecond } from "./club.ts";
 import { visit } from "./site_ring.ts";
 
 const bytesMax = 1_000_000;

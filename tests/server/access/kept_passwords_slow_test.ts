@@ -2,9 +2,9 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { useTerminal } from "../../cli/terminal.ts";
-import { s3Client } from "../../web/s3/s3_client.ts";
-import { portOf, textsIn } from "../../web/s3/s3_ring.ts";
-import { mountFolder, openStore } from "../buckets/mounted_ring.ts";
+import { s3Client } from "../../features/s3/s3_client.ts";
+import { portOf, textsIn } from "../../features/s3/s3_ring.ts";
+import { mountFolder, openStore } from "../../features/buckets/mounted_ring.ts";
 import { atPage, fill, statusesOf } from "./site_ring.ts";
 
 const rulesFor = (...paths: string[]) => paths.map((path) => `${path}\n  Basic-Auth: ada:secret\n`).join("");

@@ -2,8 +2,8 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { markerNameOf } from "../../../lib/protocol/internal_files/marker.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
-import { PlayedMirrors } from "../../sync/mirror/played_mirrors.ts";
-import { type } from "../../sync/mirror/renames.ts";
+import { PlayedMirrors } from "../../features/mirror/played_mirrors.ts";
+import { type } from "../../features/mirror/renames.ts";
 import { atPage, fill, statusesOf, statusFor } from "./site_ring.ts";
 
 const [poster, logo] = ["media/poster.txt", "media/sub/logo.txt"];

@@ -4,7 +4,7 @@ import type { ServerOptions } from "../../../lib/server/options.ts";
 import { Laptop } from "../../cli/access/laptop.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { untilAlive } from "../ring.ts";
-import { checkIntervalMs, openClub, startSecond } from "../club.ts";
+import { checkIntervalMs, openClub, startSecond } from "./club.ts";
 import { fill } from "./site_ring.ts";
 
 const options = { server: { checkIntervalMs } };

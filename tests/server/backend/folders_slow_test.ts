@@ -7,7 +7,7 @@ import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { bytesOf, inline, tombstone } from "../../storage/sample.ts";
 import { needs, testWithNet } from "../../support/permission.ts";
-import { Folder } from "../../web/dav/folder.ts";
+import { Folder } from "../../features/webdav/folder.ts";
 import { Ring } from "../ring.ts";
 
 const restic = { Accept: "application/vnd.x.restic.rest.v2" };

@@ -8,7 +8,7 @@ import { sha256Of } from "../../../lib/storage/body.ts";
 import type { Owner } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ask } from "../../web/exchange.ts";
-import { startSecond } from "../club.ts";
+import { startSecond } from "../access/club.ts";
 import { replaceMethod } from "../double.ts";
 import { large, putAtHome, stopHome, testAtSmallServer, untilRented } from "../small_server.ts";
 

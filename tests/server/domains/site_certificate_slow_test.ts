@@ -7,7 +7,7 @@ import { SiteCertificate } from "../../../lib/server/domains/site_certificate.ts
 import type { RunningServer, ServerOptions } from "../../../lib/server/options.ts";
 import { Fetcher } from "../../../lib/server/peers/bodies/fetcher.ts";
 import { startServer } from "../../../lib/server/server.ts";
-import { routes } from "../../../lib/web/routes.ts";
+import { routes } from "../../../lib/web/routing/routes.ts";
 import { certificateDays, needsPebble, Pebble, pollMs } from "../../certificates/acme/pebble.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_port.ts";

@@ -8,7 +8,7 @@ import { eventually } from "../../support/eventually.ts";
 import { atPage, fill, visit } from "../access/site_ring.ts";
 import { replaceMethod } from "../double.ts";
 import { untilAlive } from "../ring.ts";
-import { checkIntervalMs, openClub, pictureOf, startSecond, untilStatus, withoutBodies } from "../club.ts";
+import { checkIntervalMs, openClub, pictureOf, startSecond, untilStatus, withoutBodies } from "../access/club.ts";
 
 const options = { onDisk: true, server: { checkIntervalMs } };
 const small = { bytesMax: 1_000_000 };

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { FileVersions } from "../../../lib/server/driver/file_versions.ts";
 import { recordOf } from "../../storage/sample.ts";
 import { testWithNet } from "../../support/permission.ts";
-import { Folder } from "../../web/dav/folder.ts";
+import { Folder } from "../../features/webdav/folder.ts";
 
 const fileOf = (name: string) => ({ name, isFile: true });
 

@@ -4,7 +4,7 @@ import { PrivateDueLog } from "../../../lib/storage/disk/private_due_log.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { atPage, fill, visit } from "../access/site_ring.ts";
-import { checkIntervalMs, leaveSmallAloneAfter, openClub, startSecond, untilAlone } from "../club.ts";
+import { checkIntervalMs, leaveSmallAloneAfter, openClub, startSecond, untilAlone } from "../access/club.ts";
 
 const options = { server: { checkIntervalMs } };
 const bytesMax = 500_000;

@@ -9,7 +9,15 @@ import { fill, visit } from "../access/site_ring.ts";
 import { replaceMethod } from "../double.ts";
 import { withQuestions } from "../questions.ts";
 import { ip, untilAlive } from "../ring.ts";
-import { checkIntervalMs, openClub, pictureOf, split, startSecond, untilStatus, withoutBodies } from "../club.ts";
+import {
+  checkIntervalMs,
+  openClub,
+  pictureOf,
+  split,
+  startSecond,
+  untilStatus,
+  withoutBodies,
+} from "../access/club.ts";
 
 const options = { onDisk: true, server: { checkIntervalMs } };
 const member = { Authorization: `Basic ${btoa("ada:password")}` };

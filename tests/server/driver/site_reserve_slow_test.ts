@@ -5,7 +5,7 @@ import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { SmallDisk } from "../../storage/small_disk.ts";
 import { eventually } from "../../support/eventually.ts";
 import { fill } from "../access/site_ring.ts";
-import { checkIntervalMs, openClub, pictureOf, startSecond } from "../club.ts";
+import { checkIntervalMs, openClub, pictureOf, startSecond } from "../access/club.ts";
 import { untilAlive } from "../ring.ts";
 
 const options = { onDisk: true, server: { checkIntervalMs } };

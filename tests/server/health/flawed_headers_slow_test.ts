@@ -9,7 +9,7 @@ import { Driver } from "../../../lib/server/driver/driver.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { atPage, fill, statusesOf, statusFor } from "../access/site_ring.ts";
-import { startSecond } from "../club.ts";
+import { startSecond } from "../access/club.ts";
 import { replaceMethod } from "../double.ts";
 import { FakeWebhook } from "../fake_webhook.ts";
 

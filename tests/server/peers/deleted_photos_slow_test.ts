@@ -7,7 +7,7 @@ import { SmallDisk } from "../../storage/small_disk.ts";
 import { eventually } from "../../support/eventually.ts";
 import { fill, visit } from "../access/site_ring.ts";
 import { untilAlive } from "../ring.ts";
-import { checkIntervalMs, startSecond } from "../club.ts";
+import { checkIntervalMs, startSecond } from "../access/club.ts";
 
 const options = { onDisk: true, server: { checkIntervalMs } };
 const fileBytes = 200_000;

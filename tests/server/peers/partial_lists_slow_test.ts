@@ -1,15 +1,15 @@
 /**
  * A lone server that lacks files, and has lost their names: which requests it refuses, and which go on. The model has
- * the lists themselves, and `tests/web/lacking_files_slow_test.ts` a server that knows the names.
+ * the lists themselves, and `tests/web/files/lacking_files_slow_test.ts` a server that knows the names.
  */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { startServer } from "../../../lib/server/server.ts";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
-import { s3Client } from "../../web/s3/s3_client.ts";
+import { s3Client } from "../../features/s3/s3_client.ts";
 import { atPage, fill, visit } from "../access/site_ring.ts";
 import { ip, untilAlive } from "../ring.ts";
-import { checkIntervalMs, openClub, pictureOf, startSecond, untilOneIsRefused } from "../club.ts";
+import { checkIntervalMs, openClub, pictureOf, startSecond, untilOneIsRefused } from "../access/club.ts";
 
 const options = { server: { checkIntervalMs } };
 

@@ -1,13 +1,13 @@
 /** The client for buckets, against the S3 door of a ring. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import { fieldValueOf } from "../../../lib/protocol/s3/aws_signature.ts";
+import { fieldValueOf } from "../../../lib/runtime/aws_signature.ts";
 import { Bucket } from "../../../lib/storage/bucket/bucket.ts";
 import { BucketError } from "../../../lib/storage/bucket/bucket_error.ts";
 import type { BucketLimits } from "../../../lib/storage/bucket/bucket_types.ts";
 import type { Ring } from "../../server/ring.ts";
 import { testWithNet } from "../../support/permission.ts";
-import { portOf, secretKey, startS3Ring } from "../../web/s3/s3_ring.ts";
-import { clientOf } from "../../web/s3/s3_ring.ts";
+import { portOf, secretKey, startS3Ring } from "../../features/s3/s3_ring.ts";
+import { clientOf } from "../../features/s3/s3_ring.ts";
 
 const mebibyte = 1024 ** 2;
 

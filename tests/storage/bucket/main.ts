@@ -1,7 +1,7 @@
 /** `.ci/stores`: runs the tests of mounted folders against each real store that is installed. */
 import { isInstalled, startRealStore, storeNames } from "./real_stores.ts";
 
-const files = ["tests/server/mounts_slow_test.ts", "tests/server/buckets/store_habits_slow_test.ts"];
+const files = ["tests/features/buckets/mounts_slow_test.ts", "tests/features/buckets/store_habits_slow_test.ts"];
 
 for (const name of storeNames) {
   if (Deno.args.length > 0 && !Deno.args.includes(name)) continue;

@@ -4,7 +4,7 @@
  */
 import { randomBytes, randomInt } from "node:crypto";
 import { eventually } from "../../support/eventually.ts";
-import { s3Client } from "../../web/s3/s3_client.ts";
+import { s3Client } from "../../features/s3/s3_client.ts";
 
 /** A store that runs, with the key of its bucket. */
 export interface RunningStore extends AsyncDisposable {

@@ -9,8 +9,8 @@ import { createHash, hash } from "node:crypto";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { foldersOf } from "../../../lib/protocol/records/name.ts";
-import { escapeXml } from "../../../lib/protocol/xml.ts";
-import { compareByFolder } from "../../../lib/server/buckets/key_order.ts";
+import { escapeXml } from "../../../lib/runtime/xml.ts";
+import { compareByFolder } from "../../../lib/features/buckets/key_order.ts";
 import { compareName } from "../../../lib/storage/store_rules.ts";
 import { errorXml } from "./mock_store.ts";
 

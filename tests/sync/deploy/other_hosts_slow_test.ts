@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { ask } from "../../web/exchange.ts";
-import { portOf } from "../../web/s3/s3_ring.ts";
+import { portOf } from "../../features/s3/s3_ring.ts";
 
 const chunk = "_worker.js/chunks/env.3f9a2c1b.mjs";
 const ofHosts = [chunk, "_worker.js/index.js", "netlify.toml", "wrangler.toml"];

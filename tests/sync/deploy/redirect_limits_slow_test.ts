@@ -3,7 +3,7 @@ import { assertEquals, assertNotMatch, assertRejects } from "@std/assert";
 import { LocalError } from "../../../lib/sync/local_error.ts";
 import { testAsOwner } from "../../cli/owner.ts";
 import { ask } from "../../web/exchange.ts";
-import { portOf } from "../../web/s3/s3_ring.ts";
+import { portOf } from "../../features/s3/s3_ring.ts";
 
 function rules(count: number, end = ""): string {
   return Array.from({ length: count }, (_, index) => `/p${index}${end} /new 301\n`).join("");

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { generateKeyPairSync, type KeyObject } from "node:crypto";
-import { confidentialIn } from "../../../lib/protocol/records/confidential.ts";
+import { confidentialIn } from "../../../lib/file_kinds/confidential.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 
 const { privateKey: curve, publicKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });

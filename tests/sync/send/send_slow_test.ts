@@ -7,7 +7,7 @@ import { readFile } from "../../../lib/sync/ring_files.ts";
 import { type Mode, send } from "../../../lib/sync/send/send.ts";
 import { deletionOf, factsChangeOf, type Step, type Upload } from "../../../lib/sync/send/step.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
-import { clientOf, portOf, secretKey, startS3Ring } from "../../web/s3/s3_ring.ts";
+import { clientOf, portOf, secretKey, startS3Ring } from "../../features/s3/s3_ring.ts";
 import { Wire } from "../wire.ts";
 
 /** Where the steps are sent, or by whom. */

@@ -4,7 +4,7 @@ import { residentMiB } from "../../e2e/process_cost.ts";
 import { Machine } from "../../e2e/ring_process.ts";
 import { sampleBytes } from "../../e2e/sample.ts";
 import { webOrigin } from "../../e2e/web_front.ts";
-import { signedRequest } from "../../web/s3/s3_client.ts";
+import { signedRequest } from "../../features/s3/s3_client.ts";
 
 const partBytes = 64 * 1024 ** 2;
 const partsCount = 80;

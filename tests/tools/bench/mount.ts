@@ -8,7 +8,7 @@ import { Agent, request } from "node:http";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { Machine } from "../../e2e/ring_process.ts";
 import { webOrigin } from "../../e2e/web_front.ts";
-import { signedRequest, type Signer } from "../../web/s3/s3_client.ts";
+import { signedRequest, type Signer } from "../../features/s3/s3_client.ts";
 import { median } from "./statistics.ts";
 
 const bucket = "bench-mount";

@@ -8,7 +8,7 @@ import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { cpuSeconds } from "../../e2e/process_cost.ts";
 import { Machine } from "../../e2e/ring_process.ts";
 import { isInstalled, webOrigin } from "../../e2e/web_front.ts";
-import { type S3Call, signedRequest, type Signer } from "../../web/s3/s3_client.ts";
+import { type S3Call, signedRequest, type Signer } from "../../features/s3/s3_client.ts";
 import { median } from "./statistics.ts";
 import { runWrk } from "./wrk.ts";
 

@@ -5,7 +5,7 @@
  * received the earlier parts is killed. Answers have no stamps, so each object is put only once.
  */
 import { createHash } from "node:crypto";
-import { signatureDate, signContent } from "../../../lib/protocol/s3/aws_signature.ts";
+import { signatureDate, signContent } from "../../../lib/runtime/aws_signature.ts";
 import type { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { Random } from "../../../lib/simulator/random.ts";
 import type { Operation, Outcome } from "./history.ts";

@@ -1,13 +1,13 @@
 /** Gives mutated files to each parser of users' files. It has to return a result, or to name the problem. */
 import { assert, assertEquals } from "@std/assert";
 import { describeFailure } from "../../../lib/cli/failure.ts";
-import { readSettings } from "../../../lib/cli/server/server_folder.ts";
+import { readSettings } from "../../../lib/cli/connection/server_folder.ts";
 import { parseServerCommand } from "../../../lib/cli/server/server_flags.ts";
 import { mergeSettings, parseSettings } from "../../../lib/cli/service/install_service.ts";
 import { guardAmong } from "../../../lib/files/access/guards.ts";
-import { readFacts } from "../../../lib/files/photos/dates.ts";
-import { removeGps } from "../../../lib/files/photos/gps.ts";
-import { withPreviewAsPhoto } from "../../../lib/files/photos/heic_preview.ts";
+import { readFacts } from "../../../lib/features/photos/dates.ts";
+import { removeGps } from "../../../lib/features/photos/formats/gps.ts";
+import { withPreviewAsPhoto } from "../../../lib/features/photos/formats/heic_preview.ts";
 import { Redirects } from "../../../lib/files/site/redirects.ts";
 import { headersProblem, SiteHeaders } from "../../../lib/files/site/site_headers.ts";
 import { decodeText } from "../../../lib/runtime/text.ts";

@@ -14,7 +14,7 @@ import { Machine, type ServerProcess } from "../../e2e/ring_process.ts";
 import { untilAlive } from "../../server/ring.ts";
 import { freePort } from "../../support/free_port.ts";
 import { ask, type HttpRequest } from "../../web/exchange.ts";
-import { signedRequest } from "../../web/s3/s3_client.ts";
+import { signedRequest } from "../../features/s3/s3_client.ts";
 import type { CampaignOptions } from "./campaign.ts";
 import { mutateBytes, mutateText, ruledPaths, validMedia, validTexts } from "./user_files.ts";
 

@@ -1,7 +1,7 @@
 /** Valid files of the kinds that ring reads, and the mistakes that people, editors and damage put into them. */
 import { Buffer } from "node:buffer";
 import type { Random } from "../../../lib/simulator/random.ts";
-import { box, film, filmWithTrack, heic, jpeg, png, webp } from "../../files/photos/samples.ts";
+import { box, film, filmWithTrack, heic, jpeg, png, webp } from "../../features/photos/samples.ts";
 
 export const validTexts = {
   headers: "# all\n/*\n  X-Frame-Options: DENY\n/blog/:year/*\n  Link: </:year/:splat>\n  ! X-Frame-Options\n" +

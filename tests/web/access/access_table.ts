@@ -27,7 +27,7 @@ import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { type AccessKey, encodeKey, keyFileOf, passwordOf } from "../../../lib/protocol/internal_files/access_key.ts";
 import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
-import { contentTypeOf } from "../../../lib/protocol/records/content_type.ts";
+import { contentTypeOf } from "../../../lib/file_kinds/content_type.ts";
 import { type Acl, withFacts } from "../../../lib/protocol/records/facts.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { issueTicket, startSession } from "../../../lib/protocol/wire/token.ts";
@@ -38,7 +38,7 @@ import { Site } from "../../../lib/web/site.ts";
 import type { Side, WebOptions } from "../../../lib/web/web_options.ts";
 import { defaultHostFor } from "../exchange.ts";
 import { FakeBackend } from "../fake_backend.ts";
-import { signedRequest } from "../s3/s3_client.ts";
+import { signedRequest } from "../../features/s3/s3_client.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

@@ -1,6 +1,6 @@
 /** Access to files over HTTP and WebDAV, and with restic. `access_table.ts` explains the tables. */
 import { assertEquals } from "@std/assert";
-import { davAllow } from "../../../lib/web/dav/dav.ts";
+import { davAllow } from "../../../lib/features/webdav/dav.ts";
 import { checkTable, everybody, readers, type Row } from "./access_table.ts";
 
 const pack = "0".repeat(64);

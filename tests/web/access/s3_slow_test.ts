@@ -1,8 +1,8 @@
 /** Access over S3. `access_table.ts` explains the tables; here the letters stand for other clients. */
 import { assertEquals } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { operations } from "../../../lib/web/s3/operations.ts";
-import { signedFieldsV2, signedLink, signedLinkV2, signedRequest, type Signer } from "../s3/s3_client.ts";
+import { operations } from "../../../lib/features/s3/operations.ts";
+import { signedFieldsV2, signedLink, signedLinkV2, signedRequest, type Signer } from "../../features/s3/s3_client.ts";
 import {
   checkTable,
   type Client,
@@ -124,7 +124,7 @@ const rows: readonly (readonly [inTeam: string, inOpen: string, expected: Row[1]
 ];
 
 Deno.test("each operation of S3 is for those who may use the bucket", async () => {
-  // Forms are signed in another way: `../s3/form_slow_test.ts`.
+  // Forms are signed in another way: `../../features/s3/form_slow_test.ts`.
   const form = "POST /BUCKET/KEY from a form";
   const names = ["GET /", form, ...rows.map(([, , , operation]) => operation)];
   assertEquals(names.sort(), [...operations.keys()].sort(), "each operation needs a row");

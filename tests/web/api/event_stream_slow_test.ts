@@ -3,7 +3,7 @@ import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { startSession } from "../../../lib/protocol/wire/token.ts";
 import type { RingEvent } from "../../../lib/status/traffic/activity.ts";
 import { listenersMax } from "../../../lib/web/api/event_stream.ts";
-import { Client } from "../../server/crowd.ts";
+import { Client } from "../../server/ports/crowd.ts";
 import { eventually } from "../../support/eventually.ts";
 import { needs } from "../../support/permission.ts";
 import { needsManyLoopbacks } from "../../support/system.ts";

@@ -3,11 +3,11 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { makeLoginUrl } from "../../../lib/protocol/wire/token.ts";
 import { allAttemptsMax, Attempts, attemptsMax, attemptsMs } from "../../../lib/web/auth/authorization.ts";
-import { routes } from "../../../lib/web/routes.ts";
+import { routes } from "../../../lib/web/routing/routes.ts";
 import type { WebOptions } from "../../../lib/web/web_options.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { type OpenSite, openSite } from "../open_site.ts";
-import { s3Client } from "../s3/s3_client.ts";
+import { s3Client } from "../../features/s3/s3_client.ts";
 
 const text = Secret.generate();
 const secret = new Secret(text);

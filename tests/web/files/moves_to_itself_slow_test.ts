@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { testWithNet } from "../../support/permission.ts";
 import { ask } from "../exchange.ts";
-import { clientOf, portOf, secretKey, startS3Ring } from "../s3/s3_ring.ts";
+import { clientOf, portOf, secretKey, startS3Ring } from "../../features/s3/s3_ring.ts";
 
 const Authorization = `Basic ${btoa(`ring:${secretKey}`)}`;
 const spellings = [["%C3%A9", "e%CC%81"], ["e%CC%81", "%C3%A9"]] as const;

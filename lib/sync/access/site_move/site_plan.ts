@@ -36,7 +36,7 @@ import {
   topOf,
 } from "../../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../../protocol/records/origin.ts";
-import { hasStateName, repositoryOf, repositoryParts } from "../../../protocol/records/program_files.ts";
+import { hasStateName, repositoryOf, repositoryParts } from "../../../file_kinds/program_files.ts";
 import type { ListedFile, Privacy, ReachingKey, SiteAddress, Visitors } from "../../../protocol/requests.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { numberText } from "../../../runtime/counts.ts";

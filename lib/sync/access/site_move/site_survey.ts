@@ -17,7 +17,7 @@ import { isLive } from "../../../ring/membership/member.ts";
 import { decodeText } from "../../../runtime/text.ts";
 import { listMarkers } from "../../deploy/spared_files.ts";
 import { LocalError } from "../../local_error.ts";
-import { readMirrorList } from "../../mirror/report/listed_mirrors.ts";
+import { readMirrorList } from "../../listed_mirrors.ts";
 import { readFile, unlessMissing } from "../../ring_files.ts";
 import type { RingSurvey } from "./site_plan.ts";
 

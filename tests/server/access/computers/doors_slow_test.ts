@@ -12,7 +12,7 @@ import { ConnectionError } from "../../../../lib/protocol/wire/connection.ts";
 import { type LineRequest, makeTicket } from "../../../../lib/protocol/wire/line_messages.ts";
 import { Secret } from "../../../../lib/protocol/wire/secret.ts";
 import { emptySha256 as sha256, purgedFolder } from "../../../../lib/ring/file_record.ts";
-import { routes } from "../../../../lib/web/routes.ts";
+import { routes } from "../../../../lib/web/routing/routes.ts";
 import { Laptop } from "../../../cli/access/laptop.ts";
 import { type Owner, testWithoutSite } from "../../../cli/owner.ts";
 import { memberMessages, record, requests } from "../../../protocol/sample.ts";

@@ -11,7 +11,7 @@
 import { hash } from "node:crypto";
 import { cpSync, readdirSync, rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { isPage } from "../../../../lib/protocol/change_order.ts";
+import { isPage } from "../../../../lib/files/change_order.ts";
 import { isHeadersFile } from "../../../../lib/protocol/records/name.ts";
 import { linesOf } from "../../../../lib/sync/deploy/rebuilt_pages.ts";
 import { type Source, sources } from "./sources.ts";

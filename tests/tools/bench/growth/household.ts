@@ -5,7 +5,7 @@ import { cpuSeconds, residentMiB } from "../../../e2e/process_cost.ts";
 import { Machine, type RunOptions, type ServerProcess, waitForRing } from "../../../e2e/ring_process.ts";
 import { webOrigin } from "../../../e2e/web_front.ts";
 import { readProc } from "../../../support/proc.ts";
-import { type S3Call, signedRequest } from "../../../web/s3/s3_client.ts";
+import { type S3Call, signedRequest } from "../../../features/s3/s3_client.ts";
 import { ownerFields, secretText } from "../real_ring.ts";
 import { request } from "node:http";
 import { text } from "node:stream/consumers";

@@ -4,7 +4,7 @@ import { ifFound } from "../../../../lib/storage/system/data_directory.ts";
 import type { Machine } from "../../../e2e/ring_process.ts";
 import { webOrigin } from "../../../e2e/web_front.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { type S3Call, signedRequest, type Signer } from "../../../web/s3/s3_client.ts";
+import { type S3Call, signedRequest, type Signer } from "../../../features/s3/s3_client.ts";
 import { secretText } from "../real_ring.ts";
 import { freePorts, PeerProcess } from "./peer_process.ts";
 
