@@ -14,7 +14,7 @@ export async function main(words: readonly string[]): Promise<ExitCode> {
   try {
     switch (name) {
       case "server": {
-        const { runServer } = await import("./lib/cli/server/server.ts");
+        const { runServer } = await import("./lib/cli/ring_server.ts");
         return await runServer(args);
       }
       case "client": {

@@ -69,7 +69,7 @@ export interface BundleOptions {
 /** The commands that a client leaves out, as `lib/cli/commands.ts` and `main.ts` import them. */
 const serverModules = [
   "./server/server.ts",
-  "./lib/cli/server/server.ts",
+  "./lib/cli/ring_server.ts",
   "./service/upgrade.ts",
   "./teaching/lab.ts",
   "./teaching/grade.ts",

@@ -1,6 +1,5 @@
 /** Kinds of files and folders in a list, and the look that suits them. The server and the page share this. */
 import { exclusionReason } from "./excluded_names.ts";
-import { isRawPhoto } from "../protocol/photo_replies.ts";
 
 /** A file, or a folder with a slash at the end of its name. */
 export interface Named {
@@ -86,4 +85,9 @@ export function describeKind({ name, contentType = "" }: Named): string {
   if (mayBeScript({ name })) return "TypeScript or MPEG stream";
   if (kind === "image") return `${format.toUpperCase()} picture`;
   return kind === "video" ? `${format.replace("quicktime", "mov").toUpperCase()} film` : type;
+}
+
+/** Whether a name is that of a camera's raw file. Such files have no content type. */
+export function isRawPhoto(name: string): boolean {
+  return /\.(?:arw|cr[23w]|dng|nef|nrw|orf|pef|raf|rw[2l]|srw)$/i.test(name);
 }

@@ -1,6 +1,7 @@
 /** Secret places: the files and folders whose names keep a folder around them from being published or shared. */
 import { exclusionReason } from "./excluded_names.ts";
-import { foldersOf, quoteText } from "../protocol/records/name.ts";
+import { foldersAbove, foldersOf, quoteText } from "../protocol/records/name.ts";
+import type { Audience, PlaceAudience } from "../protocol/audiences.ts";
 
 /** Samples for `.env`, which have no real values. */
 const samples = /^\.env\.(?:example|sample|template|dist)$/i;
@@ -44,4 +45,15 @@ export function describeSecrets(secrets: readonly string[], { site }: { readonly
   const remedy = site === undefined ? ", or make them private by themselves" : "";
   return `Nothing was made public, as everybody would read what may be secrets: ${names}. ` +
     `First move them to another folder${remedy}`;
+}
+
+/** Returns a function that finds the audience of a name: that of its innermost place, or else `visitors`. */
+export function audienceRule(places: readonly PlaceAudience[]): (name: string) => Audience {
+  const audiences = new Map(places.map(({ place, audience }) => [place, audience]));
+  return (name) => {
+    const normal = name.normalize();
+    const place = ["", ...foldersAbove(normal), normal].findLast((place) => audiences.has(place)) ?? "";
+    const audience = audiences.get(place) ?? "visitors";
+    return audience === "guests" && isHiddenFromGuests(normal.slice(place.length)) ? "nobody" : audience;
+  };
 }

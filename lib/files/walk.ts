@@ -6,6 +6,7 @@ import { nextTurn } from "../runtime/turn.ts";
 import type { ClientFile } from "./client_file.ts";
 import type { Files, ListQuery } from "./backend.ts";
 import { ResourceError, StatusError } from "./problem.ts";
+import type { FileRecord } from "../ring/file_record.ts";
 
 /** How many records a walk reads at a time, unless its caller chooses a number. */
 const pageRecords = 1000;
@@ -76,3 +77,6 @@ export function unlessUnlisted<Result>(work: Promise<Result>): Promise<Result | 
 export function endOf(name: string): string {
   return name.endsWith("/") ? name + lastCharacter : name;
 }
+
+/** Reads the files in this server's store below a prefix, page by page. */
+export type ReadPages = (prefix: string) => AsyncIterable<readonly FileRecord[]>;

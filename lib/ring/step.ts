@@ -65,7 +65,7 @@ export type FileRequest =
     readonly modified?: number;
     /** The field `more` of the new record. */
     readonly more?: string;
-    readonly isStagedByMirror?: true;
+    readonly isStagedSpare?: true;
     /** The body, if it is at most `inlineBytesMax`; a larger one is in the store already. */
     readonly body?: Uint8Array;
     /** Identifies the transfer that sends a large body ahead. */

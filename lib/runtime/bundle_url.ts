@@ -8,3 +8,8 @@ const url: string | undefined = typeof scriptUrl === "string" ? scriptUrl : impo
 
 /** The URL of the bundle that runs, which has the program's other files beside it; `undefined` for the sources. */
 export const bundleUrl: string | undefined = url?.endsWith(".ts") ? undefined : url;
+
+/** The worker for thumbnails, and ImageMagick in WebAssembly; `undefined` if the program runs from source. */
+export const builtFiles = bundleUrl !== undefined
+  ? { worker: new URL("pictures.js", bundleUrl), wasm: new URL("pictures.bin", bundleUrl) }
+  : undefined;

@@ -9,7 +9,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { gzipSync } from "node:zlib";
 import browserFile, { type BrowserFile } from "#browser_files";
 import { fullBuildText, isPlainBuild } from "../runtime/permissions.ts";
-import { acceptedCodings } from "./files/content_coding.ts";
+import { acceptedCodings } from "./http/codings.ts";
 import { type Reply, sendReply } from "./http/reply.ts";
 import type { WebRequest } from "./http/request.ts";
 

@@ -29,9 +29,9 @@ export const photoBugs: readonly PlantedBug[] = [
     rule: "agreement",
     file: "lib/features/photos/thumbnails/thumbnails.ts",
     find: "    const isStored =",
-    replace: `const { receiveFile, sourceOf } = await import("../file_request.ts");
-      const named = { name: file.name + ".tile", size: picture.length };
-      await this.#backend.request(await receiveFile(this.#backend, named, sourceOf(picture)));
+    replace: `const { receiveFile, sourceOf } = await import("../../../files/file_request.ts");
+      const named = { name: file.name + ".tile", size: thumbnail.length };
+      await this.#backend.request(await receiveFile(this.#backend, named, sourceOf(thumbnail)));
       const isStored =`,
   },
   {
@@ -51,8 +51,8 @@ export const photoBugs: readonly PlantedBug[] = [
   {
     name: "S3 sends the places that a link leaves out",
     rule: "places",
-    file: "lib/web/site.ts",
-    find: " && !this.#keys?.of(request)?.hidesGps",
+    file: "lib/features/s3/s3.ts",
+    find: " && !this.#options.keys?.of(request)?.hidesGps",
     replace: "",
   },
   {

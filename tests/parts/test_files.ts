@@ -7,9 +7,9 @@ import { fileURLToPath } from "node:url";
 export const root = fileURLToPath(new URL("../../", import.meta.url));
 
 /** The folders that are a part each. All other files form one more part. The longest parts begin first. */
-const partFolders = ["server", "web", "histories", "sync", "storage", "cli", "ring", "protocol"].map((name) =>
-  `tests/${name}/`
-);
+const partFolders = ["server", "web", "histories", "features", "sync", "storage", "cli", "ring", "protocol"].map((
+  name,
+) => `tests/${name}/`);
 
 /** The files of one part. */
 export interface Share {

@@ -35,7 +35,7 @@ export interface HttpRequest {
   readonly version?: string;
 }
 
-/** The protocol of {@linkcode ask}. `http2/preload.ts` replaces it. */
+/** The protocol of {@linkcode ask}. `http/http2/preload.ts` replaces it. */
 export const transport = {
   async ask(port: number, request: HttpRequest): Promise<HttpAnswer> {
     using connection = await HttpConnection.open(port);

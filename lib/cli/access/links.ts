@@ -27,7 +27,7 @@ import {
 import { markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { isTopFolder } from "../../protocol/internal_files/privacy.ts";
-import { collectHeldBack, describeHeldBack } from "../../protocol/photo_replies.ts";
+import { collectHeldBack, describeHeldBack } from "../../status/held_back.ts";
 import { isInternalFile, quotePath } from "../../protocol/records/name.ts";
 import type { Privacy, StatusAnswer } from "../../protocol/requests.ts";
 import { pageAddress } from "../../protocol/wire/entrances.ts";

@@ -11,7 +11,7 @@ import type { Privacy, StatusAnswer } from "../../protocol/requests.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
 import { countText, numberText, sizeText } from "../../runtime/counts.ts";
 import { isProtected } from "../../sync/public_places.ts";
-import { readText, unlessMissing } from "../../sync/ring_files.ts";
+import { findRecord, readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText } from "../../sync/words.ts";
 import { withWhereabouts } from "../history/trash/whereabouts.ts";
 import type { Command } from "../command.ts";
@@ -19,6 +19,7 @@ import type { CommandContext, JsonFields, Outcome } from "../context.ts";
 import { atFlag } from "../connection/common_flags.ts";
 import type { PastTime } from "../flags/flag_value.ts";
 import { readPrefix } from "../flags/ring_names.ts";
+import type { Tally } from "../steps/tally.ts";
 
 /** The width of a size, such as `1.23 kB`. */
 const sizeColumns = 7;
@@ -254,4 +255,19 @@ function privatePlaceOf(
   return ["", ...foldersAbove(name)].find((folder) =>
     folder.length >= prefix.length && !published.some((place) => isWithin(place, folder.normalize()))
   ) ?? name;
+}
+
+/** Looks up the files that the user has named one by one. Returns those that exist, and reports the others. */
+export async function findExisting(
+  client: RingClient,
+  files: readonly RemoteFile[],
+  tally: Tally,
+): Promise<RemoteFile[]> {
+  const existing: RemoteFile[] = [];
+  for (const file of files) {
+    const { name, record = await findRecord(client, name) } = file;
+    if (record !== undefined) existing.push({ ...file, record });
+    else tally.fail({ name }, new RingError("notFound", `There is no file ${quoteText(name)}`));
+  }
+  return existing;
 }

@@ -7,7 +7,7 @@ import { stampMillis } from "../../ring/stamp.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import { nameMirror } from "../../status/mirrors.ts";
 import { keepMsDefault } from "../../storage/versions/version_rules.ts";
-import { asideDays, asideFolder } from "../../features/mirror/act/aside_files.ts";
+import { asideDays, asideFolder } from "../../sync/folder/mirror_folder.ts";
 import { readMirrorList } from "../../sync/listed_mirrors.ts";
 import {
   countVersions,
@@ -24,7 +24,7 @@ import { dateText, shellWord } from "../../sync/words.ts";
 import { type Command, readCaution } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { exitCode } from "../errors.ts";
-import { confirmDeletion } from "../files/delete.ts";
+import { confirmDeletion } from "../steps/confirm_deletion.ts";
 import { dryRunFlag, yesFlag } from "../connection/common_flags.ts";
 import { readNames } from "../flags/ring_names.ts";
 

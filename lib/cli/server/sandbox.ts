@@ -7,7 +7,7 @@
  */
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { builtFiles } from "../../features/photos/thumbnails/thumbnail_program.ts";
+import { builtFiles } from "../../runtime/bundle_url.ts";
 import { isGranted } from "../../runtime/permissions.ts";
 import { system } from "../../runtime/system/system.ts";
 import type { ServerOptions } from "../../server/options.ts";

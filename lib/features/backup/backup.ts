@@ -28,7 +28,7 @@ import type { Report } from "../../sync/report.ts";
 import { shellWord } from "../../sync/words.ts";
 import { BackupFolder, type BackupTally, findWanted, followMoves, keepFile, outdated } from "./backup_folder.ts";
 import { type BackedFile, readBackupList, readHeading, readOrder } from "../../sync/folder/backup_list.ts";
-import { protectKept } from "../../sync/folder/backup_readers.ts";
+import { findNextFiles, type NextFiles, protectKept } from "./next_files.ts";
 import { placeFiles } from "./backup_records.ts";
 import { syncPaths } from "../../sync/folder/disk_syncs.ts";
 import { Downloads } from "./downloads.ts";
@@ -55,7 +55,6 @@ import {
   type RetentionFlags,
   type Rotation,
 } from "./kept_backups.ts";
-import { findNextFiles, type NextFiles } from "./next_files.ts";
 import { expireReplaced, findMassOverwrite, keepReplaced } from "./replaced_files.ts";
 
 /** How often the ring is listed while others delete or move files. */

@@ -12,13 +12,15 @@ import type { RingClient } from "../../client/client.ts";
 import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { linesOfPrivacy, privacyOf } from "../../protocol/internal_files/privacy.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
-import { factOf, factsOf } from "../../protocol/records/facts.ts";
-import { isInternalFile } from "../../protocol/records/name.ts";
+import { factOf, factsOf, withFacts } from "../../protocol/records/facts.ts";
+import { folderAbove, isHeadersFile, isInternalFile, isWithin } from "../../protocol/records/name.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { exists } from "../../sync/folder/write_file.ts";
 import { type BackedFile, stampOf } from "../../sync/folder/backup_list.ts";
 import { unpublishedPlaces } from "./backup_privacy.ts";
 import { backedFile, listRing, missingMarkers, type RingFiles } from "./backup_records.ts";
+import { folderBeside } from "../../files/access/guards.ts";
+import { readBackupReaders } from "../../sync/folder/backup_readers.ts";
 
 export interface LastBackup {
   readonly files: readonly BackedFile[];
@@ -107,4 +109,28 @@ function isSame(file: BackedFile, record: FileRecord): boolean {
 /** Whether the last backup has a content for a line. A user may have deleted the file. */
 function isThere({ name, path, isPending }: BackedFile, { folders }: LastBackup): boolean {
   return isInternalFile(name) ? !isPending : folders.some((folder) => exists(join(folder, path)));
+}
+
+/**
+ * Returns the files that the next backup keeps. Those with a password become private if a `_headers` above them
+ * changes: the command that removed their password may have deleted them, too. `folder` has the files `before`.
+ */
+export function protectKept(
+  { kept, current }: NextFiles,
+  { folder, before }: { readonly folder: string; readonly before: readonly BackedFile[] },
+): readonly BackedFile[] {
+  if (kept.length === 0) return kept;
+  const isRules = ({ name }: BackedFile) => isHeadersFile(name);
+  const next = new Map([...kept, ...current].filter(isRules).map(({ name, sha256 }) => [name, sha256]));
+  const rules = before.filter(isRules);
+  const changed = rules.filter(({ name, sha256 }) => next.get(name) !== sha256).map(({ name }) => folderAbove(name));
+  const readersOf = readBackupReaders(folder, rules);
+  return kept.map((file) => {
+    const { name, more } = file;
+    const mayOpen = !isInternalFile(name) && changed.some((place) =>
+      isWithin(name, place) || folderBeside(name) === place
+    ) &&
+      readersOf(file) !== undefined;
+    return mayOpen ? { ...file, more: withFacts(more, { acl: "private", aclFrom: name }) } : file;
+  });
 }

@@ -4,11 +4,20 @@ import { isOnDisk } from "../../files/find_file.ts";
 import type { Dates } from "./dates.ts";
 import type { Files } from "../../files/backend.ts";
 import { walk } from "../../files/walk.ts";
-import { collectFacts, type Cover, isRawPhoto } from "../../protocol/photo_replies.ts";
+import { type Cover } from "../../protocol/photo_replies.ts";
+import { arrange, collectFacts, timesOf } from "./page/arrangement.ts";
+import {
+  isFolder,
+  isOfSystem,
+  isRawPhoto,
+  isShot,
+  isSideFile,
+  isVideo,
+  lookOf,
+  stemOf,
+} from "../../file_kinds/file_kind.ts";
 import { isHiddenPath } from "../../file_kinds/secret_places.ts";
 import { describeAlbum } from "./page/album_text.ts";
-import { arrange, timesOf } from "./page/arrangement.ts";
-import { isFolder, isOfSystem, isShot, isSideFile, isVideo, lookOf, stemOf } from "../../file_kinds/file_kind.ts";
 import { isMissing } from "../../files/missing.ts";
 import type { Opening } from "../../web/auth/link_page.ts";
 import { type Entry, incompleteListError, listFolder } from "../../web/files/listing.ts";

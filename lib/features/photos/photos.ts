@@ -1,6 +1,6 @@
 /**
  * The routes for looking at photos: thumbnails, the dates at which they were taken, the files that a link holds back,
- * and archives (`lib/features/photos/`).
+ * and archives.
  */
 import { type ClientFile, tagOf } from "../../files/client_file.ts";
 import { type Problem, StatusError } from "../../files/problem.ts";
@@ -21,11 +21,37 @@ import { formatContentRange, parseRange } from "../../web/files/ranges.ts";
 import { jsonReply, problemOf, type Reply } from "../../web/http/reply.ts";
 import { paramsOf, readText, type WebRequest } from "../../web/http/request.ts";
 import { asData } from "../../web/origins.ts";
-import type { RouteParts } from "../../web/routing/ring_routes.ts";
+import { type Access, compressed, type Route, type RouteParts } from "../../web/api/route.ts";
 import { readTime } from "../../web/api/past.ts";
 import type { Side } from "../../web/web_options.ts";
 
 type Parts = Pick<RouteParts, "authorization" | "passwords" | "handlers" | "thumbnails">;
+
+const forPhotos: Access = { methods: "GET, HEAD", right: "list", forKeys: true };
+
+export const photoRoutes: readonly Route<{ readonly features: { readonly photos: Photos } }>[] = [
+  {
+    path: "_ring/picture",
+    ...forPhotos,
+    handle: ({ features }, { request, side }) => features.photos.thumbnail(request, side),
+  },
+  {
+    path: "_ring/taken.json",
+    ...forPhotos,
+    handle: compressed(({ features }, { request }) => features.photos.dates(request)),
+  },
+  {
+    path: "_ring/held-back.json",
+    ...forPhotos,
+    handle: compressed(({ features }, { request }) => features.photos.heldBack(request)),
+  },
+  {
+    path: "_ring/zip",
+    ...forPhotos,
+    methods: "GET, HEAD, POST",
+    handle: ({ features }, { request }) => features.photos.archive(request),
+  },
+];
 
 /** Answers these routes for one site. Each client gets only the files that it gets with a GET. */
 export class Photos {

@@ -13,7 +13,7 @@ import { stampMillis } from "../../ring/stamp.ts";
 import { logger } from "../../runtime/log.ts";
 import type { ObjectIndex } from "./object_index.ts";
 import { namesIn } from "./object_name.ts";
-import type { ReadPages } from "../../server/conversions/ring_records.ts";
+import type { ReadPages } from "../../files/walk.ts";
 
 const log = logger("web");
 

@@ -26,7 +26,16 @@ import type { Keys } from "../../web/auth/keys.ts";
 import { MovesToItself } from "../../web/files/moves_to_itself.ts";
 import type { Passwords, UseOptions } from "../../web/files/passwords.ts";
 import { failureReply, type Reply, withFields } from "../../web/http/reply.ts";
-import { clientOf, isForm, isSigned, programOf, sharingOf, type WebRequest } from "../../web/http/request.ts";
+import {
+  clientOf,
+  isForm,
+  isOpenList,
+  isOpenS3,
+  isSigned,
+  programOf,
+  sharingOf,
+  type WebRequest,
+} from "../../web/http/request.ts";
 import { fileBytesFor, type Side, type WebOptions } from "../../web/web_options.ts";
 import { aclIn } from "./acl.ts";
 import { Buckets, ownerId } from "./buckets.ts";
@@ -50,6 +59,7 @@ import {
   readSignature,
 } from "./signature.ts";
 import { Uploads } from "./uploads.ts";
+import type { Origins } from "../../web/origins.ts";
 
 /** The access key for clients that use the ring's secret as their secret key. */
 export const accessKey = "ring";
@@ -79,15 +89,10 @@ const knownValues: ReadonlyMap<string, readonly string[]> = new Map<string, read
 export interface S3Options extends Pick<WebOptions, "secret" | "isAppendOnly" | "listing" | "fileBytesMax"> {
   readonly authorization: Authorization;
   readonly passwords: Passwords;
+  readonly origins: Origins;
   /** The keys of the ring; absent without a secret. */
   readonly keys: Keys | undefined;
   readonly locks: ObjectOptions["locks"];
-}
-
-/** The reply to a program that speaks S3 to the port of the ring's page. `site` is the right address. */
-export function refuseAtPage(site: string): Reply {
-  const message = `This port serves the web UI: use ${site} as the endpoint of S3`;
-  return errorReply(new S3Error("InvalidRequest", message), { requestId: "", headers: {} });
 }
 
 /** Answers requests of programs that speak S3. */
@@ -110,8 +115,22 @@ export class S3 {
     this.#openParts = this.#makeParts(options.passwords.openFiles, { isOwner: options.secret === undefined });
   }
 
+  /** Whether a request is for S3: it is signed, or comes from a program that only knows S3. */
+  takes(request: WebRequest, side: Side): boolean {
+    if (side === "ring") return isSigned(request);
+    const isForS3 = isSigned(request) || isOpenList(request) || isOpenS3(request) || isForm(request);
+    // S3 sends files as they are, also to a client that has only the cookie of a link.
+    return isForS3 && !this.#options.keys?.of(request)?.hidesGps;
+  }
+
   /** The reply to a request. */
   async handle(request: WebRequest, side: Side): Promise<Reply> {
+    if (side === "ring") {
+      const message = `This port serves the web UI: use ${
+        this.#options.origins.siteFor(request)
+      } as the endpoint of S3`;
+      return errorReply(new S3Error("InvalidRequest", message), { requestId: "", headers: {} });
+    }
     const requestId = randomBytes(8).toString("hex").toUpperCase();
     const headers = { "x-amz-request-id": requestId };
     try {

@@ -1,5 +1,6 @@
 /** Finds the audiences of the names in a folder (`lib/protocol/audiences.ts`), before a client uploads files there. */
-import { type Audience, audienceRule, type PlaceAudience } from "../../protocol/audiences.ts";
+import { type Audience, type PlaceAudience } from "../../protocol/audiences.ts";
+import { audienceRule } from "../../file_kinds/secret_places.ts";
 import { isClosing } from "../../protocol/internal_files/marker.ts";
 import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";

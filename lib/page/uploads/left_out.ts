@@ -1,5 +1,6 @@
 /** Leaves files of a chosen folder out of an upload, by who can read their names in the ring, as `ring put` does. */
-import { type Audience, audienceRule, type PlaceAudience } from "../../protocol/audiences.ts";
+import { type Audience, type PlaceAudience } from "../../protocol/audiences.ts";
+import { audienceRule } from "../../file_kinds/secret_places.ts";
 import {
   exclusionReason,
   hasGeneratedSecret,

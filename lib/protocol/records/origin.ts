@@ -117,7 +117,7 @@ export function mirrorSaveText(id: string): string {
     `mirror has only changed or deleted files, run \`ring undo ${id}\``;
 }
 
-/** Whether a write stages a body for a mirror's next change. The core gets this as the field `isStagedByMirror`. */
+/** Whether a write stages a body for a mirror's next change. The core gets this as the field `isStagedSpare`. */
 export function isStagedByMirror(name: string, write: Pick<FileRecord, "more">): boolean {
   return name.startsWith(stagingFolder) && factOf(write, "isContent") === true && isMirrorCommand(factsOf(write));
 }

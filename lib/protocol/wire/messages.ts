@@ -111,7 +111,7 @@ const commandReaders: Readonly<Record<Command["type"], Reader<Command>>> = {
 
 function readWritten(value: unknown, at: string): FileRecord {
   const record = readRecord(value, at);
-  return isStagedByMirror(record.name, record) ? { ...record, isStagedByMirror: true } : record;
+  return isStagedByMirror(record.name, record) ? { ...record, isStagedSpare: true } : record;
 }
 
 const readCommandType = objectOf({ type: oneOf(["WRITE", "FIND", "SURVEY", "COLLECT"]) });

@@ -110,7 +110,7 @@ export class ReceivedWrites {
         if (--open > 0) return;
         received.status = failures.length > 0 ? "failed" : "stored";
         // A staged body is no missed write: its change fetches it, or is refused itself.
-        for (const failure of failures.filter(({ write }) => !write.isStagedByMirror)) {
+        for (const failure of failures.filter(({ write }) => !write.isStagedSpare)) {
           const holders = [...new Set([circle.creator, ...[...live, ...membership.others].map(({ id }) => id)])];
           repair.noteUnstored({ ...failure, holders, settledAt: this.#settledAt(circle, command) });
         }

@@ -17,7 +17,7 @@ import { originOf } from "../../protocol/records/origin.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { logger } from "../../runtime/log.ts";
-import type { ReadPages } from "./ring_records.ts";
+import type { ReadPages } from "../../files/walk.ts";
 
 const log = logger("web");
 

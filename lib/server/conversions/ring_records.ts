@@ -10,21 +10,17 @@
  * one from a backup. The server that opens it converts them.
  */
 import type { Files } from "../../files/backend.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import type { ObjectIndex } from "../../features/s3/object_index.ts";
+import { indexFolders, moveLegacyObjects, type ObjectIndex } from "../../features/features.ts";
 import type { Driver } from "../driver/driver.ts";
 import { pagesIn } from "../driver/record_pages.ts";
 import type { Job } from "../jobs.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { ifSpace } from "../../storage/system/disk_error.ts";
 import { markGuestFiles } from "./guest_files.ts";
-import { indexFolders, moveLegacyObjects } from "../../features/s3/legacy_objects.ts";
+import { type ReadPages } from "../../files/walk.ts";
 
 /** How many records are read, and marked, at once. */
 const pageRecords = 1000;
-
-/** Reads the files in this server's store below a prefix, page by page. */
-export type ReadPages = (prefix: string) => AsyncIterable<readonly FileRecord[]>;
 
 interface RecordConversionsOptions {
   readonly backend: Files & { readonly server: { readonly isReady: boolean } };

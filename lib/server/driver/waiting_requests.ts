@@ -88,7 +88,7 @@ export class WaitingRequests {
     const request = ++this.#lastRequest;
     this.#requests.set(request, waiting);
     const isMirrors = waiting.ask.type === "PUT" && isStagedByMirror(waiting.ask.item, waiting.ask);
-    const ask = isMirrors ? { ...waiting.ask, isStagedByMirror: true } as const : waiting.ask;
+    const ask = isMirrors ? { ...waiting.ask, isStagedSpare: true } as const : waiting.ask;
     const begin = () => this.#driver.handle({ type: "request", request, ask });
     // The time limit of a change depends on its own list, and the last one may have been much longer.
     if (ask.type === "CHANGE") this.#driver.writes.afterChange(begin);

@@ -7,16 +7,9 @@ import { folderBeside, guardAmong, readersAt } from "../../files/access/guards.t
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { isClosing } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
-import { factOf, withFacts } from "../../protocol/records/facts.ts";
+import { factOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
-import {
-  folderAbove,
-  foldersAbove,
-  headersName,
-  isHeadersFile,
-  isInternalFile,
-  isWithin,
-} from "../../protocol/records/name.ts";
+import { foldersAbove, headersName, isHeadersFile, isWithin } from "../../protocol/records/name.ts";
 import type { Readers } from "../../protocol/requests.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { decodeText } from "../../runtime/text.ts";
@@ -24,7 +17,6 @@ import { sha256Of } from "../../storage/body.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { exists } from "./write_file.ts";
 import { type BackedFile, backupListName, readBackupList } from "./backup_list.ts";
-import type { NextFiles } from "../../features/backup/next_files.ts";
 
 /** Finds the readers of a file by the rules of a backup; `undefined` for everybody. */
 export type ReadersOf = (file: Pick<BackedFile, "name" | "more">) => Readers | undefined;
@@ -98,28 +90,4 @@ function isThere(path: string): boolean {
 function readHeaders(folder: string, { path, sha256 }: BackedFile): SiteHeaders | "damaged" {
   const bytes = ifFound(() => Deno.readFileSync(join(folder, path)));
   return bytes && sha256Of(bytes) === sha256 ? new SiteHeaders(decodeText(bytes)) : "damaged";
-}
-
-/**
- * Returns the files that the next backup keeps. Those with a password become private if a `_headers` above them
- * changes: the command that removed their password may have deleted them, too. `folder` has the files `before`.
- */
-export function protectKept(
-  { kept, current }: NextFiles,
-  { folder, before }: { readonly folder: string; readonly before: readonly BackedFile[] },
-): readonly BackedFile[] {
-  if (kept.length === 0) return kept;
-  const isRules = ({ name }: BackedFile) => isHeadersFile(name);
-  const next = new Map([...kept, ...current].filter(isRules).map(({ name, sha256 }) => [name, sha256]));
-  const rules = before.filter(isRules);
-  const changed = rules.filter(({ name, sha256 }) => next.get(name) !== sha256).map(({ name }) => folderAbove(name));
-  const readersOf = readBackupReaders(folder, rules);
-  return kept.map((file) => {
-    const { name, more } = file;
-    const mayOpen = !isInternalFile(name) && changed.some((place) =>
-      isWithin(name, place) || folderBeside(name) === place
-    ) &&
-      readersOf(file) !== undefined;
-    return mayOpen ? { ...file, more: withFacts(more, { acl: "private", aclFrom: name }) } : file;
-  });
 }

@@ -4,7 +4,8 @@ import { basename, resolve, sep } from "node:path";
 import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { redirectsName } from "../../files/site/redirects.ts";
-import { type Audience, audienceRule, type PlaceAudience } from "../../protocol/audiences.ts";
+import { type Audience, type PlaceAudience } from "../../protocol/audiences.ts";
+import { audienceRule } from "../../file_kinds/secret_places.ts";
 import { confidentialIn, keyBytesMax } from "../../file_kinds/confidential.ts";
 import { type ExclusionReason, exclusionReason, isForNewFiles } from "../../file_kinds/excluded_names.ts";
 import {

@@ -2,7 +2,8 @@
  * The folder of `ring sync --watch`: tells when it has changed, even if it is deleted and created again, or replaced by
  * another one. `folder_watcher.ts` has the events, and decides when all files are scanned.
  */
-import { audienceRule, type PlaceAudience } from "../../protocol/audiences.ts";
+import { type PlaceAudience } from "../../protocol/audiences.ts";
+import { audienceRule } from "../../file_kinds/secret_places.ts";
 import { isForNewFiles } from "../../file_kinds/excluded_names.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import { realPath } from "../../runtime/system/files.ts";

@@ -7,19 +7,14 @@ import { LinkQuota } from "../../files/uploads/link_quota.ts";
 import { overlay } from "../../files/view.ts";
 import { Admission } from "../../status/traffic/admission.ts";
 import type { Authorization } from "../auth/authorization.ts";
-import { Dav } from "../../features/webdav/dav.ts";
-import { EmptiedFolders } from "../../features/webdav/resources.ts";
 import type { Reads } from "../files/reads.ts";
 import { Control, type ControlOptions } from "./control.ts";
 import { guestListenersMax, listenersMax } from "./event_stream.ts";
-import type { RouteParts } from "../routing/ring_routes.ts";
 import type { WebOptions } from "../web_options.ts";
 
 /** The handlers for all clients that may use the same files. */
 export interface Handlers {
   readonly files: Files;
-  /** Absent without WebDAV. */
-  readonly dav: Dav | undefined;
   readonly control: Control;
 }
 
@@ -36,23 +31,20 @@ export class HandlersByKey {
   readonly #backend: Files;
   readonly #options: WebOptions;
   readonly #authorization: Authorization;
-  readonly #reads: Reads;
   // Limits that hold for all clients together, whatever keys they have.
   readonly #listeners: Admission;
   readonly #guestListeners: Admission;
-  readonly #emptied = new EmptiedFolders();
   /** For clients without a key. */
   readonly #handlers: Handlers;
   readonly #handlersOfKeys = new WeakMap<Key, Handlers>();
 
   constructor(
     backend: Files,
-    { options, authorization, reads }: Pick<RouteParts, "options" | "authorization"> & { readonly reads: Reads },
+    { options, authorization, reads }: { options: WebOptions; authorization: Authorization; reads: Reads },
   ) {
     this.#backend = backend;
     this.#options = options;
     this.#authorization = authorization;
-    this.#reads = reads;
     const { listenersPerAddressMax: perAddressMax } = options;
     this.#listeners = new Admission({ connectionsMax: listenersMax, perAddressMax });
     this.#guestListeners = new Admission({ connectionsMax: guestListenersMax, perAddressMax });
@@ -83,10 +75,8 @@ export class HandlersByKey {
       ...key && { secret: key.secret, takesInvitations: false },
     };
     const files = key === undefined ? this.#backend : this.quota.limited(keyFiles(this.#backend, key), key);
-    const dav = options.dav === false ? undefined : new Dav(files, this.#reads, this.#emptied);
     return {
       files,
-      dav,
       control: new Control(files, {
         ...options,
         // A server that is catching up may not have got the end of the key yet.

@@ -16,8 +16,7 @@ import { callHandler, refuseMethod, type Reply, stopping, withFields } from "../
 import { interruptBody, type WebRequest } from "../http/request.ts";
 import { appendOnlyRefusal } from "./actions.ts";
 import { bodySourceOf, digestIn, headerProblem, lengthOf, modifiedOf, storedFields } from "../files/writes.ts";
-import type { RouteParts } from "../routing/ring_routes.ts";
-import type { Call } from "../routing/routes.ts";
+import type { Call, RouteParts } from "./route.ts";
 import { challengeFolder, fileBytesFor, type Side } from "../web_options.ts";
 
 /** The path at which uploads begin. Each is then at this path with its ID. */
@@ -51,13 +50,18 @@ const tusOptions: Reply = {
   headers: { ...preflightFields, "Access-Control-Allow-Methods": "POST, HEAD, PATCH, DELETE" },
 };
 
+interface Parts extends RouteParts {
+  /** Why a lock forbids a request to write a file. */
+  readonly lockProblem: (request: WebRequest, name: string) => Promise<Problem | undefined>;
+}
+
 /** Answers the requests for uploads of one site: finds out who sends a file, and whether that client may. */
 export class UploadRoutes {
   readonly #backend: Files;
-  readonly #parts: RouteParts;
+  readonly #parts: Parts;
   readonly #uploads: ResumableUploads;
 
-  constructor(backend: Files, parts: RouteParts) {
+  constructor(backend: Files, parts: Parts) {
     [this.#backend, this.#parts] = [backend, parts];
     this.#uploads = new ResumableUploads(backend, parts.handlers.quota);
   }
@@ -111,7 +115,7 @@ export class UploadRoutes {
   }
 
   #senderOf(request: WebRequest, fileBytesMax: number): Sender {
-    const { authorization, handlers, logins, options, passwords } = this.#parts;
+    const { authorization, lockProblem, logins, options, passwords } = this.#parts;
     const key = authorization.keyOf(request);
     const session = key?.isLink ? logins?.sessionOf(request) : undefined;
     return {
@@ -127,7 +131,7 @@ export class UploadRoutes {
         // A lock must not tell a guest who only adds about other files.
         if (key !== undefined && !key.mayWrite(name)) return undefined;
         return await passwords.refusalOf(request, name, { isWrite: true }) ??
-          await handlers.of(key).dav?.locks.refusalOf(request, { type: "file", name, root: "" });
+          await lockProblem(request, name);
       },
     };
   }

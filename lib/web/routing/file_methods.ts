@@ -4,32 +4,23 @@ import { isOnDisk } from "../../files/find_file.ts";
 import type { ReplyFields } from "../../files/problem.ts";
 import { spellingOf } from "../../files/access/spellings.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
-import { davAllow, davMethods } from "../../features/webdav/dav.ts";
+import type { Features } from "../../features/features.ts";
 import { etagInSite } from "../files/conditional.ts";
 import type { Reads } from "../files/reads.ts";
 import { deleteFile, putFile } from "../files/writes.ts";
 import type { Handlers } from "../api/handlers.ts";
 import { preflightFields } from "../http/cors.ts";
 import { refuseMethod, type Reply, withFields } from "../http/reply.ts";
-import {
-  allow,
-  isJson,
-  isRestic,
-  pathAt,
-  queryOf,
-  type RootedTarget,
-  targetName,
-  type WebRequest,
-} from "../http/request.ts";
+import { isJson, isRestic, pathAt, queryOf, type RootedTarget, targetName, type WebRequest } from "../http/request.ts";
 import { adaptToRestic, hasBlob, resticLock } from "../files/restic.ts";
 import { appendOnlyRefusal } from "../api/actions.ts";
 import { MistakenDeletions } from "../files/mistaken_deletions.ts";
 import { movedToItself, MovesToItself } from "../files/moves_to_itself.ts";
-import type { RouteParts } from "./ring_routes.ts";
+import type { RouteParts } from "../api/route.ts";
 import { fileBytesFor, type Side } from "../web_options.ts";
 
-type Writers = Pick<Handlers, "files" | "dav">;
-type Parts = Pick<RouteParts, "options" | "authorization" | "handlers" | "rules">;
+type Writers = Pick<Handlers, "files"> & { readonly dav: ReturnType<Features["webdav"]["of"]> };
+type Parts = RouteParts & Pick<Features, "webdav">;
 
 /** Answers the requests for the files and folders of one site. */
 export class FileMethods {
@@ -63,14 +54,16 @@ export class FileMethods {
   #replyToMethod(request: WebRequest, target: RootedTarget, reads: Reads): Reply | Promise<Reply> {
     const method = this.#parts.options.dav === false ? request.method : meantMethod(request);
     if (method === "GET" || method === "HEAD") return reads.handle(request, target);
-    const { files, dav } = this.#parts.handlers.of(this.#parts.authorization.keyOf(request));
+    const { authorization, handlers, webdav } = this.#parts;
+    const key = authorization.keyOf(request);
+    const [{ files }, dav] = [handlers.of(key), webdav.of(key)];
     switch (method) {
       case "PUT":
         return target.type === "folder" ? folderName : this.#put(request, target, { files, dav });
       case "DELETE":
         return this.#delete(request, target, { files, dav });
       default:
-        if (dav === undefined || !davMethods.has(method)) return refuseMethod(request, this.allow);
+        if (dav === undefined || webdav.rightFor(method) === undefined) return refuseMethod(request, this.allow);
         if (method === "PROPFIND") this.#moves.noteLookup(request, targetName(target));
         return dav.handle(request, target).then((reply) => {
           if (method === "MKCOL") {
@@ -143,8 +136,7 @@ export class FileMethods {
 
   /** The methods that files support. */
   get allow(): string {
-    if (this.#parts.options.dav === false) return allow;
-    return this.#parts.options.isAppendOnly ? appendOnlyAllow : davAllow;
+    return this.#parts.webdav.allow;
   }
 
   /**
@@ -159,11 +151,7 @@ export class FileMethods {
     return {
       headers: {
         "Allow": this.allow,
-        ...this.#parts.options.dav !== false && {
-          "DAV": this.#parts.options.isAppendOnly ? "1, 3" : "1, 2, 3",
-          // Microsoft Office opens documents read-only without this field.
-          "MS-Author-Via": "DAV",
-        },
+        ...this.#parts.webdav.optionsFields,
         ...isPreflight && this.#parts.options.cors !== undefined &&
           { ...preflightFields, "Access-Control-Allow-Methods": this.allow },
         ...ofSite,
@@ -206,9 +194,6 @@ function meantMethod(request: WebRequest): string | undefined {
 /** Methods that change nothing, and those that can only add a file or a folder. */
 const readingMethods: ReadonlySet<string | undefined> = new Set(["GET", "HEAD", "OPTIONS", "PROPFIND"]);
 const addingMethods: ReadonlySet<string | undefined> = new Set(["PUT", "POST", "MKCOL"]);
-
-/** The methods with `--append-only` and WebDAV. There are no locks. */
-const appendOnlyAllow = "GET, HEAD, PUT, OPTIONS, PROPFIND, MKCOL";
 
 /**
  * Why `--append-only` forbids a request; `undefined` if it does not. Adds a condition to writes, so that they cannot

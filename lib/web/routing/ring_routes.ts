@@ -4,69 +4,44 @@
  */
 import type { Key } from "../../files/access/key.ts";
 import { findAudiences } from "../../files/access/place_audiences.ts";
-import type { SiteRules } from "../../files/access/site_rules.ts";
 import type { Admin, Backend } from "../../files/admin.ts";
 import { andThen, type Problem } from "../../files/problem.ts";
-import type { StandIn } from "../../files/backend.ts";
 import { assert } from "../../ring/assert.ts";
-import type { ThumbnailStore } from "../../storage/store.ts";
-import type { Authorization } from "../auth/authorization.ts";
-import type { Keys } from "../auth/keys.ts";
 import type { Login } from "../auth/login.ts";
-import type { Logins } from "../auth/logins.ts";
-import { readMoveList } from "../api/move_list.ts";
 import { putPacked } from "../files/packed_puts.ts";
-import type { Passwords } from "../files/passwords.ts";
-import type { HandlersByKey } from "../api/handlers.ts";
 import { encodeQuery, jsonReply, redirect, refuseMethod, type Reply, stopping, withFields } from "../http/reply.ts";
 import { paramsOf, prefersHtml, queryOf, type WebRequest } from "../http/request.ts";
 import { writeFor } from "../auth/link_changes.ts";
-import type { Origins } from "../origins.ts";
 import { pageReply } from "../page.ts";
-import { Photos } from "../../features/photos/photos.ts";
-import type { Previews } from "../files/previews.ts";
-import { type Call, missingRoute, type Route, routeOf } from "./routes.ts";
-import { type Action, appendOnlyRefusal } from "../api/actions.ts";
+import type { Features } from "../../features/features.ts";
+import type { Call, RouteParts } from "../api/route.ts";
+import { missingRoute, type Route, routeOf } from "./routes.ts";
+import type { Action } from "../api/actions.ts";
 import type { Control } from "../api/control.ts";
 import { listMirrors, readCurrentList } from "../api/mirror_file.ts";
 import { lacksVersions, pastFileIn, type PastFiles, type PastHandler, refuseOwn } from "../api/past.ts";
 import { linkPhoto, listShares } from "../api/shares.ts";
 import { UploadRoutes } from "../api/tus.ts";
-import type { Side, WebOptions } from "../web_options.ts";
+import type { Side } from "../web_options.ts";
 
 /** How old the health may be, in milliseconds: for a new one, this server asks all others. */
 const healthAgeMsMax = { page: 2000, metrics: 30_000 };
-
-/** The parts of a site that its routes use. Those for logins and keys are absent in a ring without a secret. */
-export interface RouteParts {
-  readonly options: WebOptions;
-  readonly authorization: Authorization;
-  readonly handlers: HandlersByKey;
-  readonly passwords: Passwords;
-  readonly rules: SiteRules;
-  readonly previews: Previews;
-  readonly origins: Origins;
-  readonly keys: Keys | undefined;
-  readonly login: Login | undefined;
-  readonly logins: Logins | undefined;
-  readonly findStandIn: (() => StandIn | undefined) | undefined;
-  readonly thumbnails: ThumbnailStore | undefined;
-  /** Answers the PUT of one file of a pack, with all checks of the site. */
-  readonly putOne: (put: WebRequest, side: Side) => Reply | Promise<Reply>;
-}
 
 /** Answers the requests under `/_ring/` of one site. */
 export class RingRoutes {
   readonly parts: RouteParts;
   readonly uploads: UploadRoutes;
-  readonly photos: Photos;
+  readonly features: Features;
   readonly #backend: Backend;
 
-  constructor(backend: Backend, parts: RouteParts) {
+  constructor(backend: Backend, { parts, features }: { readonly parts: RouteParts; readonly features: Features }) {
     this.#backend = backend;
     this.parts = parts;
-    this.uploads = new UploadRoutes(backend, parts);
-    this.photos = new Photos(backend, parts);
+    this.uploads = new UploadRoutes(backend, {
+      ...parts,
+      lockProblem: (request, name) => features.webdav.lockProblem(request, name),
+    });
+    this.features = features;
   }
 
   /** Only for routes with `needsSecret`. */
@@ -140,7 +115,7 @@ export class RingRoutes {
     if (this.parts.options.secret === undefined) return foreignHost ?? await pageReply(request, path);
     const key = this.parts.authorization.keyOf(request);
     const reply = key?.isLink
-      ? await this.login.showLink(request, { key, path, opening: await this.photos.opening(request) })
+      ? await this.login.showLink(request, { key, path, opening: await this.features.photos.opening(request) })
       : await this.login.showPage(request, path);
     return withFields(reply, { "ETag": undefined, "Cache-Control": "no-store" });
   }
@@ -206,20 +181,6 @@ export class RingRoutes {
   /** Answers a request with many small files, as it would answer a PUT of each. */
   putPacked({ request, side }: Call): Reply | Promise<Reply> {
     return putPacked(request, (put) => this.parts.putOne(put, side));
-  }
-
-  /** Moves the files that the body lists, or with `?copy` copies them. */
-  async moveFiles({ request, key }: Call): Promise<Reply> {
-    const { options, handlers, authorization } = this.parts;
-    const [{ dav }, query] = [handlers.of(key), paramsOf(request)];
-    if (this.#backend.server.accepts !== "all") return stopping;
-    if (options.isAppendOnly) return appendOnlyRefusal;
-    if (dav === undefined) return { status: 403, detail: "This server moves no files, as WebDAV is switched off" };
-    if (query.has("dry-run")) return { status: 400, detail: "This action has no dry run" };
-    const moves = await readMoveList(request);
-    if ("detail" in moves) return moves;
-    const isMove = !query.has("copy");
-    return await writeFor(authorization.requesterOf(request), () => dav.copyFiles(request, { moves, isMove }));
   }
 
   /** Answers a request about older versions. */

@@ -3,10 +3,8 @@
  * actions. `ring_routes.ts` checks the ports, the keys, the methods and the right of a row, in this order, and then
  * calls its handler. `tests/web/routing/route_answers.txt` has the result for each kind of client.
  */
-import { gzipSync } from "node:zlib";
 import type { Key } from "../../files/access/key.ts";
-import { acceptedCodings } from "../files/content_coding.ts";
-import { redirectToFolder, type Reply, withFields } from "../http/reply.ts";
+import { redirectToFolder, type Reply } from "../http/reply.ts";
 import { allowReading, healthChecks, paramsOf, type WebRequest } from "../http/request.ts";
 import { pagePaths, pageReply } from "../page.ts";
 import type { RingRoutes } from "./ring_routes.ts";
@@ -17,61 +15,17 @@ import { atFolder, type PastHandler, replyAtTime, replyWithLog, replyWithVersion
 import { extend, relink, setAccess, share, showLink, unshare } from "../api/shares.ts";
 import { judgeTransfer } from "../api/verdicts.ts";
 import { additionsPath, tusPath } from "../api/tus.ts";
-import type { Side } from "../web_options.ts";
+import { type Access, type Call, compressed, forReaders, type Route as RouteOf } from "../api/route.ts";
+import { featureRoutes } from "../../features/features.ts";
 
-/** The shortest list that is compressed, in characters. A shorter one fits into the first packets anyway. */
-const compressedLengthMin = 8 * 1024;
-
-/** A request that has passed the checks of its route. */
-export interface Call {
-  readonly request: WebRequest;
-  /** Without the slash at its beginning: `_ring/health`. */
-  readonly path: string;
-  readonly side: Side;
-  /** The key of the client, if it has one. */
-  readonly key: Key | undefined;
-}
-
-/** One route. The optional fields widen it: without them, only clients without a key reach it, at the page's port. */
-export interface Route {
-  readonly path: string;
-  /** Whether it also has all paths that begin with `path`. */
-  readonly isFolder?: true;
-  /** The value of `Allow`; `any` if the handler decides. */
-  readonly methods: string;
-  /**
-   * - `none`: everybody reaches the handler, which may have checks of its own.
-   * - `list`: clients that may see the page.
-   * - `write`: clients that may write. Only they may see deleted files, links and previews.
-   * - `secret`: like `write`, but no key has this right.
-   */
-  readonly right: "none" | "list" | "write" | "secret";
-  /** Whether keys and links may use it. Its handler must then show only the files of the key. */
-  readonly forKeys?: true | ((key: Key, request: WebRequest) => boolean);
-  /** The ports that have it besides that of the page: a site that has its own login, or every port. */
-  readonly ports?: "site" | "all";
-  /** Whether a ticket in the query replaces the login: browsers send no password with a stream of another origin. */
-  readonly takesTicket?: true;
-  /** Whether its answer names no files, so that a ring without a secret sends it under any host name. */
-  readonly hasNoNames?: true;
-  /** Whether it takes files. The site's address of a ring with a site folder does not. */
-  readonly isUpload?: true;
-  /** Whether only a ring with a secret has it. */
-  readonly needsSecret?: true;
-  /** Whether a server answers it although it has not learned the permissions yet: to all, or to the ring's secret. */
-  readonly whileCatchingUp?: "all" | "secret";
-  readonly handle: (routes: RingRoutes, call: Call) => Reply | Promise<Reply>;
-}
-
+export type Route = RouteOf<RingRoutes>;
 type Handle = Route["handle"];
-type Access = Omit<Route, "path" | "handle">;
 
 const [get, post] = ["GET, HEAD", "POST"];
 
 /** Load balancers need these, even in a private ring. */
 const probe: Access = { methods: allowReading, right: "none", forKeys: true, ports: "all", whileCatchingUp: "all" };
 const pageFile: Access = { methods: allowReading, right: "none", forKeys: true, whileCatchingUp: "all" };
-const forReaders: Access = { methods: allowReading, right: "list", forKeys: true };
 const forWriters: Access = { methods: allowReading, right: "write" };
 /** The handler checks the right, as it also admits the pages of other servers. */
 const forTus: Omit<Route, "path"> = {
@@ -81,7 +35,6 @@ const forTus: Omit<Route, "path"> = {
   isUpload: true,
   handle: ({ uploads }, call) => uploads.resume(call),
 };
-const forPhotos: Access = { methods: get, right: "list", forKeys: true };
 const login: Access = { methods: post, right: "none", forKeys: true, needsSecret: true };
 
 /** All routes. */
@@ -124,7 +77,6 @@ export const routes: readonly Route[] = [
     handle: compressed((routes, call) => routes.controlFor(call).folder(call.request, routes.parts.rules)),
   },
   { path: "_ring/audiences.json", ...forWriters, forKeys: true, handle: (routes, call) => routes.audiences(call) },
-  { path: "_ring/locks.json", ...forReaders, handle: report((control) => control.listLocks()) },
   { path: "_ring/events", ...forReaders, takesTicket: true, handle: (routes, call) => routes.listen(call) },
   {
     path: "_ring/metrics",
@@ -183,7 +135,7 @@ export const routes: readonly Route[] = [
   },
   { path: "_ring/end-login", ...login, right: "secret", handle: ({ login }, { request }) => login.end(request) },
 
-  // Uploads and photos.
+  // Uploads.
   { path: "_ring/put", methods: post, right: "write", forKeys: true, handle: (routes, call) => routes.putPacked(call) },
   {
     path: additionsPath,
@@ -196,19 +148,6 @@ export const routes: readonly Route[] = [
   },
   { path: tusPath, isFolder: true, ...forTus },
   { path: tusPath.slice(0, -1), ...forTus },
-  { path: "_ring/picture", ...forPhotos, handle: ({ photos }, { request, side }) => photos.thumbnail(request, side) },
-  { path: "_ring/taken.json", ...forPhotos, handle: compressed(({ photos }, { request }) => photos.dates(request)) },
-  {
-    path: "_ring/held-back.json",
-    ...forPhotos,
-    handle: compressed(({ photos }, { request }) => photos.heldBack(request)),
-  },
-  {
-    path: "_ring/zip",
-    ...forPhotos,
-    methods: `${get}, ${post}`,
-    handle: ({ photos }, { request }) => photos.archive(request),
-  },
 
   // Actions.
   { path: "_ring/undo", ...action(actions.undo, { hasDryRun: true }) },
@@ -225,13 +164,6 @@ export const routes: readonly Route[] = [
     needsSecret: true,
     forKeys: (key) => !key.isLink,
   },
-  {
-    path: "_ring/move",
-    methods: post,
-    right: "write",
-    forKeys: true,
-    handle: (routes, call) => routes.moveFiles(call),
-  },
   { path: "_ring/publish", ...adminAction(actions.publish, { hasDryRun: true }) },
   { path: "_ring/end-preview", ...adminAction(actions.endPreview) },
   { path: "_ring/forget", ...adminAction(actions.forget) },
@@ -243,11 +175,13 @@ export const routes: readonly Route[] = [
   { path: "_ring/pass", ...action(actions.pass) },
   { path: "_ring/share", ...action(share) },
   { path: "_ring/link", ...action(showLink) },
-  { path: "_ring/photo-link", ...forPhotos, methods: post, handle: (routes, call) => routes.linkPhoto(call) },
+  { path: "_ring/photo-link", ...forReaders, methods: post, handle: (routes, call) => routes.linkPhoto(call) },
   { path: "_ring/extend", ...action(extend) },
   { path: "_ring/relink", ...adminAction(relink) },
   { path: "_ring/unshare", ...action(unshare) },
   { path: "_ring/access", ...action(setAccess) },
+
+  ...featureRoutes,
 ];
 
 /** The route of all other paths. */
@@ -303,20 +237,4 @@ function adminAction(act: actions.AdminAction, { hasDryRun = false } = {}): Omit
   const handle: Handle = (routes, call) =>
     action((context) => act(context, routes.adminFor(call)), { hasDryRun }).handle(routes, call);
   return { methods: post, right: "write", handle };
-}
-
-/**
- * Compresses the replies with gzip if the client accepts that. A reply has to be one page of a list, because this blocks
- * the event loop: a page of 1,000 files takes a few milliseconds.
- */
-function compressed(handle: Handle): Handle {
-  return async (routes, call) => {
-    const reply = await handle(routes, call);
-    if ("detail" in reply || typeof reply.body !== "string" || reply.body.length < compressedLengthMin) return reply;
-    if (!acceptedCodings(call.request.headers["accept-encoding"]).includes("gzip")) return reply;
-    return withFields({ ...reply, body: gzipSync(reply.body) }, {
-      "Content-Encoding": "gzip",
-      "Vary": "Accept-Encoding",
-    });
-  };
 }

@@ -288,7 +288,7 @@ Deno.test("the program for clients imports only the commands of the server at ru
   assert(!program.includes('"node:http"'), "a client loads the modules of a web server, which slows its start");
   const imported = [...program.matchAll(/\bimport\("([^"]+)"\)/g)].map(([, path]) => path);
   assertEquals(imported.sort(), [
-    "./lib/cli/server/server.ts", // the same module, as `main.ts` names it
+    "./lib/cli/ring_server.ts", // the same module, as `main.ts` names it
     "./server/server.ts",
     "./service/upgrade.ts",
     "./teaching/grade.ts",

@@ -1,7 +1,7 @@
 /** The search for the files that a link holds back. */
 import { assertEquals } from "@std/assert";
 import { findHeldBack } from "../../../lib/features/photos/held_back.ts";
-import { collectHeldBack } from "../../../lib/protocol/photo_replies.ts";
+import { collectHeldBack } from "../../../lib/status/held_back.ts";
 import { FakeBackend } from "../../web/fake_backend.ts";
 import { jpeg, xmp } from "./samples.ts";
 

@@ -5,6 +5,9 @@
 
 import { fileURLToPath } from "node:url";
 
+/** The layers below `files/`. */
+const engine = "file_kinds storage protocol ring";
+
 /**
  * For each layer: the others that it may import. A layer is a folder of `lib/`, or a part of one that has rules of its
  * own. All but the deterministic layers may also use the small tools of `runtime/`.
@@ -13,7 +16,8 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries({
     "ring": "",
     "protocol": "ring certificates",
-    "storage": "conversions/store_formats.ts runtime/system protocol ring",
+    "file_kinds": "protocol",
+    "storage": "runtime/system protocol ring",
     "storage/bucket": "protocol",
     "certificates": "",
     "certificates/acme": "certificates",
@@ -22,39 +26,48 @@ const importable: ReadonlyMap<string, readonly string[]> = new Map(
     "runtime/system": "",
     "status": "protocol ring",
     "status/traffic": "protocol ring",
-    "albums": "protocol",
     "client": "protocol ring",
-    "files": "storage/bucket status/traffic storage protocol ring",
-    "files/photos": "runtime/log.ts files storage protocol ring",
-    "sync": "conversions/mirror_state.ts runtime/log.ts runtime/system client files storage protocol ring",
-    "web": "runtime/log.ts storage/bucket albums status status/traffic files/photos files storage protocol ring",
-    "server": "runtime/log.ts storage/bucket status status/traffic files/photos web files storage protocol ring " +
-      "certificates certificates/acme conversions",
-    // Each conversion is a part of the layer that calls it.
-    "conversions": "runtime/log.ts server web files storage protocol ring",
-    "conversions/store_formats.ts": "storage ring",
-    "conversions/mirror_state.ts": "",
+    "files": `storage/bucket status/traffic ${engine}`,
+    "sync": `runtime/log.ts runtime/system status client files ${engine}`,
+    "web": `runtime/log.ts status status/traffic files ${engine}`,
+    "server": `runtime/log.ts status status/traffic web files certificates certificates/acme ${engine}`,
     "library": "runtime/system sync client protocol ring",
-    "page": "page/shared albums status protocol",
+    "page": "page/shared file_kinds status protocol",
     "page/shared": "",
-    "cli": "runtime/log.ts runtime/system sync status status/traffic files/photos client library teaching/grade " +
-      "teaching/lab server web files storage protocol ring",
+    "cli": "runtime/log.ts runtime/system sync status status/traffic client library teaching/grade teaching/lab " +
+      `server web files ${engine}`,
     "cli/start": "runtime/system ring",
+    "features/features.ts": "web files",
+    "features/s3": `runtime/log.ts storage/bucket web files ${engine}`,
+    "features/webdav": `web files ${engine}`,
+    "features/photos": `runtime/log.ts page page/shared status server web files ${engine}`,
+    "features/mirror": `runtime/system cli sync client files ${engine}`,
+    "features/backup": `runtime/log.ts runtime/system cli sync status client files ${engine}`,
+    "features/buckets": `runtime/log.ts storage/bucket cli sync client server files ${engine}`,
     "simulator": "storage protocol ring",
     "teaching/grade": "runtime/system simulator",
     "teaching/lab": "teaching/grade simulator storage protocol ring page/shared status",
-    "build": "cli files/photos cli/start runtime/system protocol",
+    "build": "cli cli/start runtime/system protocol",
   }).map(([layer, others]) => [layer, others.split(" ")]),
 );
 
-/** For each folder of `lib/web/`: the others that it may import. */
-const importableInWeb: ReadonlyMap<string, readonly string[]> = new Map([
-  ["http", []],
-  ["files", ["http", "auth"]],
-  ["auth", ["http"]],
-  ["dav", ["http", "files"]],
-  ["api", ["http", "files", "auth", "dav"]],
-]);
+/**
+ * For each part of `lib/features/`: the only files and folders that may import it. The table, `features.ts`, may import
+ * all. `lib/features/README.md` explains the rows.
+ */
+const featureUsers: Readonly<Record<string, string>> = {
+  "features.ts": "server/ web/site.ts web/routing/",
+  "webdav/locks.ts": "features/s3/objects.ts",
+  "photos/page/": "page/ build/",
+  "photos/thumbnails/": "build/",
+  "mirror/": "cli/commands.ts cli/service/mirror_service.ts",
+  "backup/": "cli/commands.ts cli/service/ cli/history/restore.ts",
+  "buckets/cli/": "cli/commands.ts",
+};
+
+/** The files and folders that put the features together, and so are not for a feature to import. */
+const aboveFeatures =
+  /^(?:web\/(?:site\.ts|routing\/)|server\/(?!jobs\.ts)|cli\/(?:commands\.ts|runner\.ts|service\/))/;
 
 /**
  * The floors inside a layer, from the top down. Each names folders, or files of the layer itself. A module imports only
@@ -65,7 +78,7 @@ const floors: ReadonlyMap<string, readonly string[]> = new Map([
     "server.ts",
     "start",
     "ports",
-    "backend health",
+    "backend health conversions",
     "access domains repair",
     "driver",
     "peers buckets",
@@ -81,6 +94,20 @@ const floors: ReadonlyMap<string, readonly string[]> = new Map([
     "backend.ts",
     "past.ts",
     "client_file.ts key_rights.ts problem.ts",
+  ]],
+  ["web", ["site.ts", "routing", "api", "files", "auth", "origins.ts page.ts", "http", "web_options.ts"]],
+  ["cli", [
+    "*",
+    "service",
+    "access members files teaching completion",
+    "history server",
+    "steps",
+    "command.ts",
+    "context.ts",
+    "connection",
+    "failure.ts progress.ts uncaught_errors.ts",
+    "flags",
+    "errors.ts output.ts",
   ]],
   ["storage", ["disk", "*"]],
 ]);
@@ -115,10 +142,14 @@ export function findImportFault(file: string, specifier: string): string | undef
   if (!isRelative) return undefined;
   const target = resolve(path, specifier);
   const targetLayer = target && layerOf(target);
-  if (targetLayer === layer) return (layer === "web" ? findWebFault : findFloorFault)(path, target ?? []);
+  if (targetLayer === layer) return findFloorFault(path, target ?? []);
   if (layer === "ring") return "lib/ring imports nothing from outside itself";
   if (target === undefined) {
     return isData(specifier) ? undefined : "lib imports nothing above itself";
+  }
+  if (target[0] === "features") return findFeatureFault(path.join("/"), target.slice(1).join("/"));
+  if (path[0] === "features" && aboveFeatures.test(target.join("/"))) {
+    return `a feature may not import lib/${target.join("/")}, which stands above it`;
   }
   // The build reads the texts of the page. No module imports its code.
   if (layer === "build" && /\.(html|css)$/.test(specifier)) return undefined;
@@ -129,6 +160,15 @@ export function findImportFault(file: string, specifier: string): string | undef
   }
   if (allowed.includes(targetLayer ?? "")) return undefined;
   return `lib/${layer} may not import lib/${targetLayer}`;
+}
+
+/** Why a module outside a feature may not import a file of it. `target` is a path in `lib/features/`. */
+function findFeatureFault(path: string, target: string): string | undefined {
+  const users = Object.entries(featureUsers).flatMap(([part, users]) =>
+    target.startsWith(part) ? users.split(" ") : []
+  );
+  if (["features/features.ts", ...users].some((user) => path.startsWith(user))) return undefined;
+  return `lib/${path} may not import lib/features/${target}; see lib/features/README.md`;
 }
 
 /** The layer of a module, from the segments of its path. */
@@ -153,17 +193,6 @@ function findFloorFault(
   }
   if (from < to || (from === rest && to === rest)) return undefined;
   return `lib/${layer}/${folder} may not import lib/${layer}/${target}, which is on no lower floor`;
-}
-
-/** The same for two modules of `lib/web/`. */
-function findWebFault(
-  [, folder = ""]: readonly string[],
-  [, targetFolder = ""]: readonly string[],
-): string | undefined {
-  const allowed = importableInWeb.get(folder);
-  if (allowed === undefined || folder === targetFolder) return undefined;
-  if (!importableInWeb.has(targetFolder) || allowed.includes(targetFolder)) return undefined;
-  return `lib/web/${folder} may not import lib/web/${targetFolder}`;
 }
 
 /**

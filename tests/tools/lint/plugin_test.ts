@@ -150,7 +150,44 @@ const cases: readonly Case[] = [
     rule: "import-direction",
     file: "lib/web/http/reply.ts",
     refused: ['import { x } from "../files/x.ts";', 'import { x } from "../../server/x.ts";'],
-    allowed: ['import { x } from "./connection.ts";', 'import { x } from "../side.ts";'],
+    allowed: ['import { x } from "./connection.ts";', 'import { x } from "../web_options.ts";'],
+  },
+  {
+    rule: "import-direction",
+    file: "lib/web/site.ts",
+    refused: ['import type { S3 } from "../features/s3/s3.ts";', 'import("../features/photos/page/gallery.ts");'],
+    allowed: ['import { x } from "../features/features.ts";', 'import { x } from "./routing/routes.ts";'],
+  },
+  {
+    rule: "import-direction",
+    file: "lib/web/api/control.ts",
+    refused: ['import { x } from "../../features/features.ts";', 'import type { X } from "../routing/routes.ts";'],
+    allowed: ['import { x } from "../files/reads.ts";'],
+  },
+  {
+    rule: "import-direction",
+    file: "lib/features/photos/photos.ts",
+    refused: [
+      'import { x } from "../s3/s3.ts";',
+      'import { x } from "../features.ts";',
+      'import type { X } from "../../web/site.ts";',
+      'import type { X } from "../../server/backend/backend.ts";',
+    ],
+    allowed: [
+      'import { x } from "./page/arrangement.ts";',
+      'import { x } from "../../web/api/route.ts";',
+      'import type { Job } from "../../server/jobs.ts";',
+    ],
+  },
+  {
+    rule: "import-direction",
+    file: "lib/cli/history/purge.ts",
+    refused: [
+      'import { x } from "../files/delete.ts";',
+      'import { x } from "../commands.ts";',
+      'import { x } from "../../features/mirror/mirror.ts";',
+    ],
+    allowed: ['import { x } from "../steps/tally.ts";', 'import { x } from "../context.ts";'],
   },
   {
     rule: "import-direction",

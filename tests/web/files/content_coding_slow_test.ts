@@ -5,14 +5,14 @@ import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import { BytesReader, sha256Of } from "../../../lib/storage/body.ts";
 import type { BodyReader } from "../../../lib/storage/store.ts";
 import {
-  acceptedCodings,
   Compressor,
   isWorthCompressing,
   type Pair,
   SidecarCheck,
   type Task,
 } from "../../../lib/web/files/content_coding.ts";
-import { type Coding, isCompressible } from "../../../lib/web/files/representation.ts";
+import { acceptedCodings, type Coding } from "../../../lib/web/http/codings.ts";
+import { isCompressible } from "../../../lib/web/files/representation.ts";
 import { eventually } from "../../support/eventually.ts";
 
 Deno.test("acceptedCodings() puts the preferred coding first", () => {

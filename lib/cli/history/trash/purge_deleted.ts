@@ -8,7 +8,7 @@ import { type PurgedName, sizesOfPurged } from "../../../protocol/wire/trash_mes
 import { countText, sizeText } from "../../../runtime/counts.ts";
 import { hasFiles } from "../../../sync/ring_files.ts";
 import type { CommandContext, Outcome } from "../../context.ts";
-import { confirmDeletion } from "../../files/delete.ts";
+import { confirmDeletion } from "../../steps/confirm_deletion.ts";
 import { noteLastCommand } from "../../steps/last_command.ts";
 import type { PurgeOptions } from "../purge.ts";
 import { deletedJson } from "./list_deleted.ts";

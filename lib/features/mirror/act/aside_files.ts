@@ -15,13 +15,7 @@ import { readableNames } from "../../../runtime/system/files.ts";
 import { exists } from "../../../sync/folder/write_file.ts";
 import { ifThere, succeeds } from "../../../sync/local_error.ts";
 import { AsideDatabases } from "../databases/aside_databases.ts";
-import { internalFolder } from "../notice/local_tree.ts";
-
-/** The path of the folder in a mirror. */
-export const asideFolder = `${internalFolder}/replaced`;
-
-/** How many days a copy stays there. */
-export const asideDays = 30;
+import { asideDays, asideFolder } from "../../../sync/folder/mirror_folder.ts";
 
 /** The most copies of one name. */
 const copiesMax = 3;

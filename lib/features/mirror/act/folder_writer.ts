@@ -26,11 +26,12 @@ import { ifThere, isMissing, LocalError, localFailure, succeeds } from "../../..
 import { FileChangedError } from "../../../sync/send/put_file.ts";
 import type { DatabaseFile } from "../databases/aside_databases.ts";
 import { type FileFacts, sizeAndDate } from "../note/state.ts";
-import { type DiskTraits, factsOf, internalFolder, type LocalTree, type Obstacle } from "../notice/local_tree.ts";
+import { type DiskTraits, factsOf, type LocalTree, type Obstacle } from "../notice/local_tree.ts";
+import { mirrorFolder } from "../../../sync/folder/mirror_folder.ts";
 import { AsideFiles } from "./aside_files.ts";
 import { removeStaged } from "./staged_folder.ts";
 
-const temporaryFolder = `${internalFolder}/tmp`;
+const temporaryFolder = `${mirrorFolder}/tmp`;
 
 /** How long a replaced file is kept, in milliseconds. */
 const replacedMs = 10_000;
@@ -63,7 +64,7 @@ interface Replaced {
 export function makeOwnFolder(root: string): void {
   Deno.mkdirSync(`${root}/${temporaryFolder}`, { recursive: true, mode: 0o700 });
   try {
-    const path = `${root}/${internalFolder}/.gitignore`;
+    const path = `${root}/${mirrorFolder}/.gitignore`;
     if (!exists(path) || Deno.statSync(path).size === 0) Deno.writeTextFileSync(path, "*\n");
   } catch (error) {
     // A mirror starts on a full disk, too. The next start tries again.

@@ -13,10 +13,11 @@ import { ifFound } from "../../../storage/system/data_directory.ts";
 import { writeAllSync } from "../../../runtime/write_all.ts";
 import { createPart, modeIn } from "../../../sync/folder/owner_only.ts";
 import { partPathIn } from "../../../sync/folder/part_files.ts";
-import { type DiskTraits, internalFolder, type LocalTree } from "../notice/local_tree.ts";
+import { type DiskTraits, type LocalTree } from "../notice/local_tree.ts";
+import { mirrorFolder } from "../../../sync/folder/mirror_folder.ts";
 
 /** The folder for new folders. `.ring/tmp` has only files. */
-const stagingFolder = `${internalFolder}/new`;
+const stagingFolder = `${mirrorFolder}/new`;
 
 /** A small file of the ring. */
 export interface NewFile {

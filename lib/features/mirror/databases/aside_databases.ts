@@ -17,9 +17,10 @@ import { readableNames, syncPath } from "../../../runtime/system/files.ts";
 import { ifFound } from "../../../storage/system/data_directory.ts";
 import { isMissing } from "../../../sync/local_error.ts";
 import { type FileFacts, sizeAndDate } from "../note/state.ts";
-import { factsOf, internalFolder } from "../notice/local_tree.ts";
+import { factsOf } from "../notice/local_tree.ts";
+import { mirrorFolder } from "../../../sync/folder/mirror_folder.ts";
 
-const databasesFolder = `${internalFolder}/databases`;
+const databasesFolder = `${mirrorFolder}/databases`;
 
 /** A database or a log. `ending` is one of {@linkcode databaseEndings}. */
 export interface DatabaseFile {

@@ -28,7 +28,7 @@ import type { Planned } from "../mirror.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { emptiedMin } from "../note/evidence.ts";
 import { closedOnlyHere, unknownChangeTime } from "../note/state.ts";
-import { internalFolder } from "../notice/local_tree.ts";
+import { mirrorFolder } from "../../../sync/folder/mirror_folder.ts";
 import { type Entry, findRingChmod, type FolderStep, isExecutable, type RingStep } from "../plan.ts";
 import { findRepository } from "../report/left_repositories.ts";
 import { undoText } from "../report/notes.ts";
@@ -287,7 +287,7 @@ export function assertPlaceExists({ path, place, tree, ring, state, selection, h
   throw new LocalError(
     `Nothing is mirrored, as the folder ${prefix} was moved or deleted in the ring (${what}). ` +
       (command === undefined ? "" : `To bring it back: ${undoText(command, { hasKey })}. `) +
-      `To mirror it at its new path, delete ${path}/${internalFolder} and start again: ` +
+      `To mirror it at its new path, delete ${path}/${mirrorFolder} and start again: ` +
       `ring mirror ${folder} --to NAME/${isPrivate ? " --private" : ""}. ` +
       "If the deletion was intended, delete the files here, too",
   );

@@ -12,7 +12,7 @@
 import { randomInt } from "node:crypto";
 import { ifFound } from "../../../storage/system/data_directory.ts";
 import { exists } from "../../../sync/folder/write_file.ts";
-import { internalFolder } from "../notice/local_tree.ts";
+import { mirrorFolder } from "../../../sync/folder/mirror_folder.ts";
 
 /** The dates of seals are between 2000 and 2020, in seconds since 1970. They are random: no clock can repeat one. */
 const secondsMin = 946_684_800;
@@ -22,7 +22,7 @@ const secondsMax = 1_577_836_800;
 const closedSeconds = secondsMin - 86_400;
 
 function pathIn(root: string): string {
-  return `${root}/${internalFolder}/seal`;
+  return `${root}/${mirrorFolder}/seal`;
 }
 
 /** Whether a folder has been a mirror, even if its state is gone. */

@@ -14,9 +14,6 @@ import { isMissing, LocalError, localFailure } from "../../../sync/local_error.t
 import { closedOnlyHere, type FileFacts, isSameFile, sizeAndDate, type SyncedFile } from "../note/state.ts";
 import type { Chmod } from "../plan.ts";
 
-/** The folder for the state, and for files that are being downloaded or were just replaced. */
-export const internalFolder = ".ring";
-
 /** A file in the folder. */
 export interface FoundFile {
   readonly type: "file";

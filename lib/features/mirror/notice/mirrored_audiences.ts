@@ -6,7 +6,7 @@
  * published or shared the folder. The state keeps the answer, so a start without a network leaves out the same files.
  */
 import type { RingClient } from "../../../client/client.ts";
-import { audienceRule } from "../../../protocol/audiences.ts";
+import { audienceRule } from "../../../file_kinds/secret_places.ts";
 import { isPublished } from "../../../protocol/internal_files/privacy.ts";
 import type { Privacy } from "../../../protocol/requests.ts";
 import type { Clock } from "../../../runtime/clock.ts";

@@ -23,7 +23,8 @@ import { Seal } from "../note/seal.ts";
 import { isSameFile, sizeAndDate, type SyncedFile } from "../note/state.ts";
 import { withoutReported } from "../report/left_repositories.ts";
 import { beforeStart } from "../wait/waiting.ts";
-import { findChmod, type Found, internalFolder, nextClosedInode } from "./local_tree.ts";
+import { findChmod, type Found, nextClosedInode } from "./local_tree.ts";
+import { mirrorFolder } from "../../../sync/folder/mirror_folder.ts";
 
 /** A file that its program leaves open is complete after this pause, in milliseconds. */
 const pauseMs = 10_000;
@@ -108,7 +109,7 @@ export class MirroredFolder implements Disposable {
 
   /** The path of the state in a folder. */
   static statePath(folder: string): string {
-    return `${folder}/${internalFolder}/mirror.db`;
+    return `${folder}/${mirrorFolder}/mirror.db`;
   }
 
   constructor(parts: FolderParts) {
@@ -250,7 +251,7 @@ export class MirroredFolder implements Disposable {
 
   #handleEvent(event: FolderEvent): void {
     const { tree, alarm } = this.#parts;
-    const own = `${tree.root}/${internalFolder}/`;
+    const own = `${tree.root}/${mirrorFolder}/`;
     const paths = event.paths.filter((path) => !path.startsWith(own) && !isPartName(basename(path)));
     if (paths.length === 0 && event.flag !== "rescan") return;
     const at = this.#touchedAt = this.#parts.clock.now();

@@ -18,7 +18,8 @@ import type { MirrorParts } from "../note/bookkeeping.ts";
 import type { MirrorState } from "../note/state.ts";
 import type { LeftOut, Notes } from "../report/notes.ts";
 import { isMirror } from "../start/nested_mirrors.ts";
-import { factsOf, internalFolder, type LocalTree } from "./local_tree.ts";
+import { factsOf, type LocalTree } from "./local_tree.ts";
+import { mirrorFolder } from "../../../sync/folder/mirror_folder.ts";
 import type { MirroredRing } from "./mirrored_ring.ts";
 
 type Options = Omit<SelectionOptions, "prefix" | "isMirror"> & Pick<MirrorParts, "tree" | "state" | "ring" | "notes">;
@@ -157,7 +158,7 @@ export class MirroredNames {
   /** Notes that the folder has this name: it may be a reason to leave out its parent. */
   noteName(name: string): void {
     const parent = parentOf(name);
-    if (parent !== "" && basename(name) === internalFolder && isMirror(this.#tree.pathOf(parent))) {
+    if (parent !== "" && basename(name) === mirrorFolder && isMirror(this.#tree.pathOf(parent))) {
       this.#inner.add(parent);
       this.#folders.clear();
     }
@@ -275,7 +276,7 @@ export class MirroredNames {
     const parent = parentOf(name);
     const marked = this.#marked.get(parent) ?? this.#marked.get(name);
     if (marked !== undefined) return marked;
-    if (parent === "" && [internalFolder, ignoreFileName].includes(name.toLowerCase())) return "ignored";
+    if (parent === "" && [mirrorFolder, ignoreFileName].includes(name.toLowerCase())) return "ignored";
     if (parent !== "" && !this.#folders.has(parent)) {
       this.#folders.set(parent, this.#reasonFor(parent, "/"));
     }

@@ -10,7 +10,8 @@ import { exclusionSentence, ignoreFileName } from "../../../sync/folder/excluded
 import type { MissingUploads } from "../act/missing_uploads.ts";
 import { isSqlite } from "../databases/database_logs.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
-import { internalFolder, obstacles } from "../notice/local_tree.ts";
+import { obstacles } from "../notice/local_tree.ts";
+import { mirrorFolder } from "../../../sync/folder/mirror_folder.ts";
 import { choiceFor } from "./notes.ts";
 
 /** After this time, a file that keeps changing is stuck, and so is a download that has stopped, in milliseconds. */
@@ -148,7 +149,7 @@ export class StuckFiles {
       return {
         reason: `${name}/ is left out, as it is a mirror itself. ` +
           `To keep it so, add /${name}/ to ${ignoreFileName}; ` +
-          `to mirror it here, stop its mirror, and delete ${name}/${internalFolder}`,
+          `to mirror it here, stop its mirror, and delete ${name}/${mirrorFolder}`,
       };
     }
     if ((rule !== undefined && rule !== "unfinished") || (isFolder && selection.ignoresAllIn(name))) return "free";

@@ -19,7 +19,7 @@ import { LocalError, localFailure } from "../../../sync/local_error.ts";
 import { FolderIdentities } from "../folders/folder_identity.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import { isSameFile } from "../note/state.ts";
-import { internalFolder } from "../notice/local_tree.ts";
+import { mirrorFolder } from "../../../sync/folder/mirror_folder.ts";
 import type { RingStep } from "../plan.ts";
 import { isMirror } from "../start/nested_mirrors.ts";
 import { namesText } from "../../../protocol/records/name.ts";
@@ -94,7 +94,7 @@ export class UnsentFiles {
   /** Looks among the ignored folders for those whose files these steps delete in the ring. */
   async findHidden(steps: readonly RingStep[]): Promise<void> {
     const { tree, folder } = this.#parts;
-    const places = [...folder.ignoredFolders].filter((name) => name !== internalFolder);
+    const places = [...folder.ignoredFolders].filter((name) => name !== mirrorFolder);
     if (places.length === 0) return;
     const moved = new Set(steps.map((step) => step.type === "put" ? step.from : undefined));
     const deleted = steps.flatMap(({ type, name }) => type === "remove" && !moved.has(name) ? name : []);
@@ -146,7 +146,7 @@ export class UnsentFiles {
     for (const { name, isDirectory } of await unlessClosed(() => tree.list(folder)) ?? []) {
       if (turns.isOver) await turns.share();
       const reason = isDirectory ? selection.reasonForFolder(name) : selection.reasonForFile(name);
-      if (name === internalFolder || (reason !== "ignored" && (reason !== undefined || !isDirectory))) continue;
+      if (name === mirrorFolder || (reason !== "ignored" && (reason !== undefined || !isDirectory))) continue;
       const former = before.reasonForName(isDirectory ? `${name}/` : name);
       const tookPart = former === undefined ||
         (former !== "ignored" && isForNewFiles(former) &&

@@ -8,7 +8,7 @@
  * Sources: ISO/IEC 14496-12 and 23008-12.
  */
 import { isRealDate, viewOf } from "./exif.ts";
-import type { PhotoFacts } from "../../../protocol/photo_replies.ts";
+import type { PhotoFacts } from "../page/arrangement.ts";
 import { BytesReader } from "../../../storage/body.ts";
 import type { BodyRange } from "../../../storage/store.ts";
 import { lettersOf, UnknownLayout, Window, windowBytes } from "./format.ts";

@@ -6,16 +6,17 @@
  * phone.
  */
 import { groupBy } from "../../../runtime/group_by.ts";
-import { isRawPhoto, type PhotoFacts } from "../../../protocol/photo_replies.ts";
 import {
   isFolder,
   isPicture,
+  isRawPhoto,
   isShot,
   isVideo,
   type Listed,
   type Named,
   stemOf,
 } from "../../../file_kinds/file_kind.ts";
+import type { DatePage } from "../../../protocol/photo_replies.ts";
 
 /** The longest video of a Live Photo, in seconds. */
 const liveSecondsMax = 6;
@@ -147,4 +148,27 @@ export function formatLength(seconds: number): string {
 /** The time on the clock of this device. */
 function clockHere(utc: number): number {
   return utc - 60_000 * new Date(utc).getTimezoneOffset();
+}
+
+/** The facts that an album shows of a photo or a video, as far as the file has them. */
+export interface PhotoFacts {
+  /** When it was taken, as in ISO 8601. */
+  readonly taken?: string | undefined;
+  /** The length of a video. */
+  readonly seconds?: number;
+}
+
+/** Reads all pages of a folder's dates. Returns `undefined` as soon as `readPage` does. */
+export async function collectFacts(
+  readPage: (after: string) => Promise<DatePage | undefined>,
+): Promise<Map<string, PhotoFacts> | undefined> {
+  const facts = new Map<string, PhotoFacts>();
+  for (let after: string | undefined = ""; after !== undefined;) {
+    const page: DatePage | undefined = await readPage(after);
+    if (page === undefined) return undefined;
+    for (const [name, taken] of Object.entries(page.taken)) facts.set(name, { taken });
+    for (const [name, seconds] of Object.entries(page.seconds)) facts.set(name, { ...facts.get(name), seconds });
+    after = page.next;
+  }
+  return facts;
 }

@@ -2,10 +2,9 @@
  * Finds all files that a move or a deletion is about (`lib/features/photos/page/shot_files.ts`). It asks the server, because the list
  * may lack them: it can be a search, or the first part of a large folder.
  */
-import { isMainPhoto } from "./arrangement.ts";
+import { collectFacts, isMainPhoto, type PhotoFacts } from "./arrangement.ts";
 import { isShot, isVideo, type Named, withoutEnding } from "../../../file_kinds/file_kind.ts";
 import { groupByShot, withFollowers } from "./shot_files.ts";
-import { collectFacts, type PhotoFacts } from "../../../protocol/photo_replies.ts";
 import { folderAbove } from "../../../protocol/records/name.ts";
 import { forEachAtOnce } from "../../../runtime/pool.ts";
 import { parallelMax } from "../../../page/command.ts";

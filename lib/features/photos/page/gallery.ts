@@ -1,13 +1,12 @@
 /** The part of the list that a folder of photos needs: the order of its tiles, their thumbnails, and the viewer. */
 import { readJson } from "../../../page/read_json.ts";
-import { collectFacts, type PhotoFacts } from "../../../protocol/photo_replies.ts";
+import { arrange, type Arrangement, collectFacts, formatLength, type PhotoFacts, timesOf } from "./arrangement.ts";
 import { element, find, setAttributes } from "../../../page/shared/element.ts";
 import { readStored, store } from "../../../page/shared/stored.ts";
 import { isFolder, isShot, isVideo } from "../../../file_kinds/file_kind.ts";
 import type { Entry, Folder } from "../../../page/files/folder.ts";
 import { describeAlbum } from "./album_text.ts";
 import { Covers } from "./covers.ts";
-import { arrange, type Arrangement, formatLength, timesOf } from "./arrangement.ts";
 import type { Photo } from "./thumbnail_urls.ts";
 import { Thumbnails } from "./thumbnails.ts";
 import { type ViewedPhoto, Viewer, type ViewerActions } from "./viewer.ts";

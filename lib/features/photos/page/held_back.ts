@@ -1,5 +1,5 @@
 /** The files that a link holds back (`lib/features/photos/held_back.ts`), as its guests and its owner see them. */
-import { collectHeldBack, describeHeldBack, type HeldBack } from "../../../protocol/photo_replies.ts";
+import { collectHeldBack, describeHeldBack, type HeldBack } from "../../../status/held_back.ts";
 import { numberText } from "../../../runtime/counts.ts";
 import { readJson } from "../../../page/read_json.ts";
 import { element, find } from "../../../page/shared/element.ts";

@@ -2,9 +2,8 @@
  * Decides which files are moved, renamed and deleted together with a photo: the video of a Live Photo, and the files in
  * which photo programs keep their edits (`IMG_1.xmp`, `IMG_1.jpg.xmp`, `IMG_1.AAE`). Letter case is ignored.
  */
-import type { PhotoFacts } from "../../../protocol/photo_replies.ts";
+import { isCompanion, isMainPhoto, mayBeCompanion, type PhotoFacts, timesOf } from "./arrangement.ts";
 import { groupBy } from "../../../runtime/group_by.ts";
-import { isCompanion, isMainPhoto, mayBeCompanion, timesOf } from "./arrangement.ts";
 import { isShot, isVideo, type Named, stemOf, withoutEnding } from "../../../file_kinds/file_kind.ts";
 
 /** Groups the photos and videos that share a stem, followed by their edits. Leaves out all other files. */

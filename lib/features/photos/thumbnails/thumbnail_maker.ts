@@ -13,7 +13,7 @@ import { readRange } from "../../../storage/body.ts";
 import type { BodyReader, ThumbnailSize } from "../../../storage/store.ts";
 import { StatusError } from "../../../files/problem.ts";
 import { animationBytes, formatOf, isAnimated } from "../formats/format.ts";
-import { builtFiles } from "./thumbnail_program.ts";
+import { builtFiles } from "../../../runtime/bundle_url.ts";
 import type { Drawing, Drawn } from "./thumbnail_worker.ts";
 
 /** How many thumbnails may wait. */

@@ -20,7 +20,8 @@ import type { ThumbnailSize } from "../../../storage/store.ts";
 import { shrinkCoarsely } from "./coarse_shrink.ts";
 import type { Format } from "../formats/format.ts";
 import { withPreviewAsPhoto } from "../formats/heic_preview.ts";
-import { builtFiles, findPackagedWasm } from "./thumbnail_program.ts";
+import { findPackagedWasm } from "./thumbnail_program.ts";
+import { builtFiles } from "../../../runtime/bundle_url.ts";
 import { srgbProfile } from "./srgb_profile.ts";
 
 /** A request to the worker. */

@@ -4,9 +4,8 @@ import { assertEquals } from "@std/assert";
 import { linesOf } from "../../../../lib/page/files/list_layout.ts";
 import { followerName, groupByShot, withFollowers } from "../../../../lib/features/photos/page/shot_files.ts";
 import { lookOf } from "../../../../lib/file_kinds/file_kind.ts";
-import { arrange, formatLength, timesOf } from "../../../../lib/features/photos/page/arrangement.ts";
+import { arrange, formatLength, type PhotoFacts, timesOf } from "../../../../lib/features/photos/page/arrangement.ts";
 import { contentTypeOf } from "../../../../lib/file_kinds/content_type.ts";
-import type { PhotoFacts } from "../../../../lib/protocol/photo_replies.ts";
 
 /** The tiles of these files as texts, with their headings and their further files. */
 function tilesOf(files: Record<string, PhotoFacts>, isByDay = true): string[] {
