@@ -53,8 +53,9 @@ const jsonNames = /\.(json|map|webmanifest|ipynb)$/i;
 /** A key or a certificate as text, with its first and last line. */
 const wholeKey = /-----BEGIN ([A-Z0-9 ]+)-----.*?-----END \1-----|\bAGE-SECRET-KEY-1\w+/gs;
 
-/** Four words of a sentence, and how many of them a manual has at least. */
+/** Matches four lowercase words in a row. */
 const prose = /(?:\p{Ll}+,? ){4}/gu;
+/** A text counts as a manual if `prose` matches this often. */
 const proseMin = 5;
 
 /** Whether a text shows a private key only as an example: it is a page, a script or a search index. */

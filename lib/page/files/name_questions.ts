@@ -91,7 +91,7 @@ async function addPicker(asked: Promise<unknown>, picking: Picking): Promise<voi
   root.remove();
 }
 
-/** Whether this user may change a folder, or has to pass it to get from one such folder to another. */
+/** Whether the picker offers a folder: the user may write to it, or it lies on the way between two writable folders. */
 function leadsToOwn(folder: string, { rights }: OwnStatus = {}): boolean {
   const own = rights?.write ?? [""];
   return folder.startsWith(commonFolder(own)) && (folder === "" || overlap([folder], own));

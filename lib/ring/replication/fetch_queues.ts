@@ -1,9 +1,10 @@
 /**
  * Fetch queues: decide how many bodies a server fetches at the same time, and which ones first.
  *
- * All transfers share one line, which may be thin. Each further connection takes a share from those that a client waits
- * for. So background fetches, such as those of a catch-up, begin with few at a time, and become more only while each
- * of them is quick, as in TCP's slow start (RFC 5681). None begins while a client waits for a slow one.
+ * All transfers share the server's network link, which may be slow. Each further fetch takes bandwidth from the fetches
+ * that a client waits for. So background fetches, such as those of a catch-up, begin with few at a time. Their number
+ * grows only while each of them is quick, as in TCP's slow start (RFC 5681). No background fetch begins while a client
+ * waits for a slow fetch.
  */
 
 /** How many small bodies are fetched at the same time: about a page of records. */

@@ -35,7 +35,7 @@ export class LockedFiles {
     return this.#last?.files ?? [];
   }
 
-  /** Searches the places of the rules that have ended. */
+  /** Searches for locked files under the path of each password rule that has a note, but is no longer in force. */
   async #search(): Promise<readonly FileRecord[]> {
     const [backend, found] = [this.#backend, new Map<string, FileRecord>()];
     const rules = new SiteRules(backend);

@@ -49,8 +49,8 @@ export class Trimming {
   }
 
   /**
-   * Drops versions for so many new bytes, without a write. With 0, goes on with the writes that have made large
-   * versions: after a compaction it is known how much space these take.
+   * Evicts as many versions as a write of `bytes` new bytes would. With 0, finishes the eviction for earlier writes.
+   * Call that after a compaction, because the size of a large version is known only then.
    */
   async trimFor(bytes: number): Promise<void> {
     const { changes, trimmer } = this.#parts;

@@ -29,8 +29,9 @@ export async function compareAndChange<Result>(report: Report, change: () => Pro
 }
 
 /**
- * The deploy that a change of whole folders is: the ring refuses it if somebody else has deployed them since `status`.
- * So get the status before you list them, from the same server. Returns `undefined` if all `names` are those of files.
+ * Describes a change of whole folders as a deploy, so that the ring refuses the change if somebody else has deployed
+ * these folders since `status`. Get the status before you list the folders, and from the same server. Returns
+ * `undefined` if `names` has no folder.
  */
 export function deployOf({ deployed }: StatusAnswer, names: readonly string[]): Deploy | undefined {
   if (!names.some((name) => name.endsWith("/"))) return undefined;

@@ -122,7 +122,6 @@ type SocketListener = (socket: Duplex) => void;
 
 /** A server for HTTP, or for HTTPS. */
 export class WebServer {
-  readonly #server: Server;
   readonly #headMs: number;
   readonly #stallMs: number;
   readonly #admission: Admission;
@@ -155,7 +154,6 @@ export class WebServer {
     const { idleMs = idleMsDefault, browserIdleMs = browserIdleMsDefault } = options;
     const { admission = new Admission(), hsts, fields: plainFields = {} } = options;
     const idle = { idleMs, browserIdleMs };
-    this.#server = server;
     this.#headMs = headMs;
     this.#stallMs = stallMs;
     this.#admission = admission;

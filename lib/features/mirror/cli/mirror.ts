@@ -373,7 +373,7 @@ async function openAtStart(
 /** Opens the state of a mirror, and puts its parts together. */
 async function openMirror(
   context: CommandContext,
-  { folder: path, dryRun, data, acceptsNewRing, yes }: MirrorFlags,
+  { folder: path, dryRun, data, acceptsNewRing }: MirrorFlags,
   { choose, clock, watchFs }: Opening,
 ): Promise<MirrorParts & Disposable> {
   using opened = new DisposableStack();
@@ -425,7 +425,6 @@ async function openMirror(
     state,
     notes,
     alarm,
-    yes,
     hasKey: access.secret?.user !== undefined,
     machine: context.computerName ?? hostName() ?? "localhost",
     clock,

@@ -50,8 +50,6 @@ export interface MirrorParts {
   /** The folder as the user has named it. */
   readonly path: string;
   readonly place: MirroredPlace;
-  /** Whether files are deleted in the ring even if that cannot be undone. */
-  readonly yes: boolean;
   /** Whether the mirror has a key, and not the secret of the ring. */
   readonly hasKey: boolean;
   /** The name of this machine in conflict copies: that of `ring join`, or else its host name. */
