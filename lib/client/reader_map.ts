@@ -1,7 +1,8 @@
 /** Collects what a server says about the readers of files, from the pages of lists. */
+import { toName } from "../protocol/records/name.ts";
 import type { ListAnswer, ReachingKey, Visitors } from "../protocol/requests.ts";
 
-/** The readers of some files at one time. All names are normalised. */
+/** The readers of some files at one time. All names are composed. */
 export class ReaderMap {
   /** Whether the server has answered. It does not if it cannot read the passwords now. */
   isKnown = true;
@@ -18,9 +19,9 @@ export class ReaderMap {
   add(prefix: string, { files, readers }: ListAnswer): void {
     this.isKnown &&= readers?.files.length === files.length;
     if (readers === undefined) return;
-    this.places.set(prefix.normalize(), readers.place);
+    this.places.set(toName(prefix), readers.place);
     for (const [index, visitors] of readers.files.entries()) {
-      this.files.set(files[index]?.name.normalize() ?? "", visitors);
+      this.files.set(toName(files[index]?.name ?? ""), visitors);
     }
     if (readers.keys !== undefined) this.keys = [...this.keys ?? [], ...readers.keys];
     this.hasMoreKeys ||= readers.hasMoreKeys === true;
@@ -33,6 +34,6 @@ export class ReaderMap {
 
   /** Whether the server has said that a file needs a password, a key or the secret. */
   isClosed(name: string): boolean {
-    return (this.files.get(name.normalize()) ?? "everybody") !== "everybody";
+    return (this.files.get(toName(name)) ?? "everybody") !== "everybody";
   }
 }

@@ -1,6 +1,6 @@
 /** Secret places: the files and folders whose names keep a folder around them from being published or shared. */
 import { exclusionReason } from "./excluded_names.ts";
-import { foldersAbove, foldersOf, quoteText } from "../protocol/records/name.ts";
+import { foldersAbove, foldersOf, quoteText, toName } from "../protocol/records/name.ts";
 import type { Audience, PlaceAudience } from "../protocol/audiences.ts";
 
 /** Samples for `.env`, which have no real values. */
@@ -51,7 +51,7 @@ export function describeSecrets(secrets: readonly string[], { site }: { readonly
 export function audienceRule(places: readonly PlaceAudience[]): (name: string) => Audience {
   const audiences = new Map(places.map(({ place, audience }) => [place, audience]));
   return (name) => {
-    const normal = name.normalize();
+    const normal = toName(name);
     const place = ["", ...foldersAbove(normal), normal].findLast((place) => audiences.has(place)) ?? "";
     const audience = audiences.get(place) ?? "visitors";
     return audience === "guests" && isHiddenFromGuests(normal.slice(place.length)) ? "nobody" : audience;

@@ -1,6 +1,6 @@
 /** The order in which many files change if that is not possible at one moment. */
 import { placeOf } from "../protocol/internal_files/names.ts";
-import { foldersOf, isHeadersFile } from "../protocol/records/name.ts";
+import { foldersOf, isHeadersFile, toName } from "../protocol/records/name.ts";
 
 /** Whether a file is a web page. */
 export function isPage({ name }: { readonly name: string }): boolean {
@@ -48,7 +48,7 @@ export class ChangeOrder<Change extends { readonly name: string }> {
 
   note(change: Change): void {
     if (this.#isDeletion(change)) return;
-    const name = change.name.normalize();
+    const name = toName(change.name);
     this.#names.add(name);
     for (const folder of foldersOf(name)) this.#folders.add(folder);
   }
@@ -64,7 +64,7 @@ export class ChangeOrder<Change extends { readonly name: string }> {
 
   #turnOf(change: Change): number {
     if (!this.#isDeletion(change)) return protectsOthers(change) ? 2 : isPage(change) ? 4 : 3;
-    const name = change.name.normalize();
+    const name = toName(change.name);
     const isObstacle = this.#folders.has(name) || foldersOf(name).some((folder) => this.#names.has(folder));
     return isObstacle ? 1 : protectsOthers(change) ? 6 : 5;
   }

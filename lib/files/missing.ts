@@ -7,12 +7,11 @@
  * - If this server does not know the names, any folder may have more files than it lists.
  */
 import { factOf } from "../protocol/records/facts.ts";
-import { foldersAbove, isInternalFile, quoteText } from "../protocol/records/name.ts";
+import { foldersAbove, isInternalFile, quoteText, toName } from "../protocol/records/name.ts";
 import { forEachInTurns } from "../runtime/turn.ts";
 import { compareName } from "../storage/store_rules.ts";
 import type { FileChange, Files, Refusal } from "./backend.ts";
 import type { ClientFile } from "./client_file.ts";
-import { nameForms } from "./file_request.ts";
 import { ResourceError } from "./problem.ts";
 import { lastCharacter } from "./walk.ts";
 
@@ -114,7 +113,7 @@ export async function findMissing(
   { server }: Pick<Files, "server">,
   { prefix: asked, after = "", delimiter = "", mayRead }: ListedNames,
 ): Promise<string | undefined> {
-  const [prefix = asked] = nameForms(asked);
+  const prefix = toName(asked);
   for (;;) {
     const name = server.missingIn(prefix, after).next().value?.name;
     if (name === undefined) return undefined;

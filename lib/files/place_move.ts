@@ -29,7 +29,7 @@ export class Moves {
 
   constructor(lines: readonly ListedFile[]) {
     for (const line of lines.some(({ moved }) => moved) ? lines : []) {
-      const name = placeOf(line.name.normalize());
+      const name = placeOf(line.name);
       if (name === undefined) continue;
       if (line.sha256 !== undefined) this.#puts.set(name, line.sha256);
       else if (line.moved) this.#moved.set(name, factOf(line, "removes") ?? 0);

@@ -4,7 +4,7 @@
  */
 
 import type { OwnStatus } from "../protocol/http_replies.ts";
-import { encodeReference, topOf } from "../protocol/records/name.ts";
+import { encodeReference, toName, topOf } from "../protocol/records/name.ts";
 import { isIp } from "../status/members.ts";
 import { lastPart } from "./files/names.ts";
 import { linkQuery, senderQuery } from "./login/link.ts";
@@ -51,7 +51,7 @@ export function publicUrl(name: string, status: OwnStatus = {}): string {
 
 /** Whether the ring has a site folder, and visitors cannot read this file or folder. */
 export function isOutsideSite(name: string, { site, published = [] }: OwnStatus = {}): boolean {
-  return site !== undefined && ![site, ...published].includes(topOf(name).normalize());
+  return site !== undefined && ![site, ...published].includes(toName(topOf(name)));
 }
 
 /**

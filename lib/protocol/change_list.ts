@@ -25,6 +25,7 @@ import { type FileRecord, nameBytesMax } from "../ring/file_record.ts";
 import type { KnownRecords } from "../ring/repair/due_records.ts";
 import { BoundedMap } from "../runtime/bounded_map.ts";
 import {
+  asName,
   emptyOr,
   listOf,
   objectOf,
@@ -51,7 +52,7 @@ import { SharedTexts } from "./wire/shared_texts.ts";
 export type PreviewFacts = ReturnType<typeof readPreview>;
 const readPreview = objectOf({}, {
   /** The folder of the ring that the preview is for: empty for all files, else with a slash at its end. */
-  folder: textUpTo(nameBytesMax),
+  folder: asName(textUpTo(nameBytesMax)),
   /** How many files there were in the local folder. */
   files: readCount,
   /** As in a {@linkcode Deploy}: the preview can be published until the folder is deployed again. */

@@ -28,7 +28,7 @@ import {
 import type { MemberId } from "../ring/membership/member.ts";
 import { positionDigitsMax } from "../ring/membership/position.ts";
 import { isStamp, type Stamp } from "../ring/stamp.ts";
-import { isLongerThan, nameError, quoteText } from "./records/name.ts";
+import { isLongerThan, nameError, quoteText, toName } from "./records/name.ts";
 import { isJsonObject } from "./wire/frame.ts";
 import { ProtocolError } from "./wire/protocol_error.ts";
 
@@ -174,6 +174,11 @@ export const readName: Reader<string> = (value, at) => {
   if (error !== undefined) throw new ProtocolError(400, error);
   return value;
 };
+
+/** Reads a path in any spelling, and composes it. The type stays `string`, as senders use the same type. */
+export function asName(read: Reader<string>): Reader<string> {
+  return (value, at) => toName(read(value, at));
+}
 
 /** Reads the id of a member: 128 bits. */
 export const readId: Reader<MemberId> = textThat(

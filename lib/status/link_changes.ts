@@ -39,7 +39,7 @@ function describe(change: LinkChange, count: number): string {
 /** One sentence for each key that has a place in these moved folders, without a full stop. */
 export function describeLeftKeys(keys: readonly ReachingKey[], moved: ReadonlySet<string>): readonly string[] {
   const all = keys.filter(({ isLink }) => !isLink).flatMap(({ name, places }) => {
-    const left = places.find((place) => foldersAbove(place.normalize()).some((folder) => moved.has(folder)));
+    const left = places.find((place) => foldersAbove(place).some((folder) => moved.has(folder)));
     const advice = "keys do not follow a moved folder. For the new folder, create the key again with `ring key add`";
     return left === undefined ? [] : `The key ${quoteText(name)} stays at ${quoteText(left)}: ${advice}`;
   });

@@ -4,7 +4,7 @@ import { isClosing } from "../protocol/internal_files/marker.ts";
 import { internalNames, placeOf } from "../protocol/internal_files/names.ts";
 import { isPublished } from "../protocol/internal_files/privacy.ts";
 import { hasWeb } from "../protocol/internal_files/visited_folder.ts";
-import { foldersOf, isWithin } from "../protocol/records/name.ts";
+import { foldersOf, isWithin, toName } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 
 /**
@@ -29,10 +29,10 @@ export async function findPublic(client: RingClient, names: readonly string[]): 
  * The private folder that contains a name, with a slash at its end. A name with a slash at its end contains itself.
  */
 export async function findPrivateAbove(client: RingClient, name: string): Promise<string | undefined> {
-  for (const above of foldersOf(name)) {
+  for (const above of foldersOf(toName(name))) {
     const name = internalNames.markers + above;
     const { value: marker } = await client.list(name, { tombstones: true, limit: 1 }).next();
-    if (marker?.name.normalize() === name.normalize() && isClosing(marker)) return `${above}/`;
+    if (marker?.name === name && isClosing(marker)) return `${above}/`;
   }
   return undefined;
 }
@@ -45,12 +45,12 @@ export async function listPrivateFolders(client: RingClient, prefix = ""): Promi
 
 /** The folders that these markers make private, each with a slash at its end. */
 export function privateFoldersOf(markers: readonly FileRecord[]): ReadonlySet<string> {
-  return new Set(markers.filter(isClosing).map(({ name }) => placeOf(name)?.normalize() ?? ""));
+  return new Set(markers.filter(isClosing).map(({ name }) => placeOf(name) ?? ""));
 }
 
 /** Whether a file of the ring needs the secret, a key or a password. */
 export async function isProtected(client: RingClient, name: string): Promise<boolean> {
   const places = new Set<string>();
   for await (const _ of client.list(name, { places })) break;
-  return places.values().some((place) => isWithin(name.normalize(), place.normalize()));
+  return places.values().some((place) => isWithin(toName(name), toName(place)));
 }

@@ -4,7 +4,7 @@ import { assertFewEnough } from "../client/files_limit.ts";
 import type { Remote } from "../client/remote.ts";
 import { RingError, unlessFailed } from "../client/ring_error.ts";
 import { movedTo } from "../protocol/records/move.ts";
-import { isHeadersFile, isWithin, quotePath } from "../protocol/records/name.ts";
+import { isHeadersFile, isWithin, quotePath, toName } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { type Stamp, stampMillis, stampZero } from "../ring/stamp.ts";
 import { type NamedFile, splitIntoFiles } from "../storage/versions/named_files.ts";
@@ -41,13 +41,12 @@ export async function listPurged(client: RingClient, folder: string): Promise<Pu
 
 /** The sizes of the files that previews have uploaded to a place, by their names. */
 async function listPreviewed(client: RingClient, place: string): Promise<ReadonlyMap<string, number>> {
-  const [normal, sizes] = [place.normalize(), new Map<string, number>()];
-  for (const preview of await client.previews()) {
-    const folder = preview.folder.normalize();
+  const [normal, sizes] = [toName(place), new Map<string, number>()];
+  for (const { id, folder } of await client.previews()) {
     if (!isWithin(normal, folder) && !isWithin(folder, normal)) continue;
-    const { files = [] } = await unlessMissing(client.preview(preview.id)) ?? {};
+    const { files = [] } = await unlessMissing(client.preview(id)) ?? {};
     for (const { name, sha256, size = 0 } of files) {
-      if (sha256 !== undefined && isWithin(name.normalize(), normal)) assertFewEnough(sizes.set(name, size).size);
+      if (sha256 !== undefined && isWithin(name, normal)) assertFewEnough(sizes.set(name, size).size);
     }
   }
   return sizes;

@@ -3,6 +3,7 @@
  * date.
  */
 import { factOf } from "../protocol/records/facts.ts";
+import type { Named } from "../protocol/records/name.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { BucketTags } from "./folder/bucket_tags.ts";
 import type { KnownHashes } from "./folder/known_hashes.ts";
@@ -20,7 +21,7 @@ export async function findSame(
   report: Report,
   { files, records, lost, known, comparesMarks }: {
     readonly files: readonly LocalFile[];
-    readonly records: readonly FileRecord[];
+    readonly records: readonly (FileRecord & Named)[];
     readonly lost: ReadonlySet<string>;
     readonly known: KnownHashes;
     /** Whether a closed file differs from a record without the mark (`folder/owner_only.ts`). */
@@ -30,10 +31,10 @@ export async function findSame(
   const totalBytes = files.reduce((sum, { size }) => sum + size, 0);
   const progress = report.progress("compare", { totalBytes, totalFiles: files.length });
   const tags = new BucketTags();
-  const byName = new Map(records.values().map((record) => [record.name.normalize(), record]));
+  const byName = new Map(records.values().map((record) => [record.name, record]));
   const same = new Set<LocalFile>();
   for (const file of files) {
-    const record = byName.get(file.name.normalize());
+    const record = byName.get(file.name);
     if (record === undefined) continue;
     const lacksMark = comparesMarks && file.isOwnerOnly && !factOf(record, "ownerOnly") && !factOf(record, "mounted");
     if (!lost.has(record.sha256) && !lacksMark && await isSame(file, { record, known, tags })) same.add(file);

@@ -8,6 +8,7 @@ import type { Files } from "../../lib/files/backend.ts";
 import { StatusError } from "../../lib/files/problem.ts";
 import { overlay } from "../../lib/files/view.ts";
 import { createKey, keyFileOf } from "../../lib/protocol/internal_files/access_key.ts";
+import { toName } from "../../lib/protocol/records/name.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { FakeBackend } from "../web/fake_backend.ts";
 
@@ -29,7 +30,7 @@ const adminMembers: Record<keyof Admin, true> = {
 };
 
 function viewsOf(backend: FakeBackend): readonly Files[] {
-  const { key, body } = createKey({ name: "ci", read: [], write: [""] });
+  const { key, body } = createKey({ name: "ci", read: [], write: [toName("")] });
   const record = backend.put(keyFileOf(key.name), body);
   const ofKey = keyFiles(backend, new Key({ key, record, secret: new Secret(Secret.generate()) }, backend));
   return [visibleFiles(backend, () => true), ofKey, overlay(ofKey, {})];

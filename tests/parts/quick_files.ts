@@ -325,6 +325,7 @@ await loadPart({
   "tests/tools/chaos/usage_test.ts": () => import("../tools/chaos/usage_test.ts"),
   "tests/tools/ci/lists_test.ts": () => import("../tools/ci/lists_test.ts"),
   "tests/tools/lint/circles_test.ts": () => import("../tools/lint/circles_test.ts"),
+  "tests/tools/lint/names_test.ts": () => import("../tools/lint/names_test.ts"),
   "tests/tools/lint/plain_english_test.ts": () => import("../tools/lint/plain_english_test.ts"),
   "tests/tools/lint/plugin_test.ts": () => import("../tools/lint/plugin_test.ts"),
   "tests/tools/planted_bugs/finds_test.ts": () => import("../tools/planted_bugs/finds_test.ts"),

@@ -14,7 +14,7 @@ import {
   keyNameError,
 } from "../../protocol/internal_files/access_key.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
-import { foldersAbove, quotePath, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, quotePath, quoteText, toName } from "../../protocol/records/name.ts";
 import { entranceOf } from "../../protocol/wire/entrances.ts";
 import { computerIn } from "../../protocol/wire/secret.ts";
 import { isHidden, isLoopback } from "../../ring/address.ts";
@@ -185,7 +185,7 @@ async function addKey(client: RingClient, context: CommandContext, given: GivenF
         `run \`ring key remove ${key.name}\``,
     );
   }
-  const pastFrom = former && replaced && keptPastOf(key.write, { former: replaced, made: former.stamp });
+  const pastFrom = former && replaced && keptPastOf(key.write.map(toName), { former: replaced, made: former.stamp });
   const rights = { ...key, ...optional("pastFrom", pastFrom) };
   const password = await storeKey(client, { rights, secret, replaces: former?.stamp ?? "" });
   if (former !== undefined) context.warn(`The old password of ${key.name} no longer works`);

@@ -6,7 +6,7 @@ import { ownerText, readLocks } from "../../protocol/internal_files/lock_file.ts
 import { optional } from "../../protocol/field.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { isPublished, isPublishedAlone } from "../../protocol/internal_files/privacy.ts";
-import { foldersAbove, isFolderName, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, isFolderName, isWithin, pathBelow, quoteText, toName } from "../../protocol/records/name.ts";
 import type { Privacy, StatusAnswer } from "../../protocol/requests.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
 import { countText, numberText, sizeText } from "../../runtime/counts.ts";
@@ -217,13 +217,13 @@ export async function expandNames(client: RingClient, names: readonly string[], 
       ? client.list(prefix, found && { places: found })
       : listAt(client, { prefix, at, places: found, lost });
     for await (const record of records) {
-      files.push({ name: record.name, path: record.name.slice(prefix.length), record });
+      files.push({ name: record.name, path: pathBelow(record.name, prefix), record });
       assertFewEnough(files.length);
       if (isInPrivatePart(privacy, record.name)) {
         found?.add(privatePlaceOf(record.name, { privacy, prefix }));
       }
     }
-    for (const place of found ?? []) places?.add(place.slice(prefix.length));
+    for (const place of found ?? []) places?.add(pathBelow(place, prefix));
     for (const name of lost) {
       const error = new RingError(
         "failed",
@@ -253,7 +253,7 @@ function privatePlaceOf(
   { privacy: { published = [] }, prefix }: { readonly privacy: Privacy; readonly prefix: string },
 ): string {
   return ["", ...foldersAbove(name)].find((folder) =>
-    folder.length >= prefix.length && !published.some((place) => isWithin(place, folder.normalize()))
+    toName(folder).length >= toName(prefix).length && !published.some((place) => isWithin(place, toName(folder)))
   ) ?? name;
 }
 

@@ -1,6 +1,6 @@
 /** `ring purge`: deletes a file, or the files of a folder, with all versions (`lib/sync/purge.ts`). */
 import type { ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
-import { isFolderName, isInternalFile, isWithin, namesText, quoteText } from "../../protocol/records/name.ts";
+import { isFolderName, isInternalFile, isWithin, namesText, quoteText, toName } from "../../protocol/records/name.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -179,15 +179,15 @@ async function confirmSeveral(
 /** The mirrors, running or not, whose folders have one of these names. */
 async function findMirrors(context: CommandContext, names: readonly string[]): Promise<readonly ListedMirror[]> {
   const { mirrors } = await context.ask(async (client) => readMirrorList(client, await client.status()));
-  const composed = names.map((name) => name.normalize());
-  return mirrors.filter(({ folder }) => composed.some((name) => isWithin(name, folder.normalize())));
+  const composed = names.map(toName);
+  return mirrors.filter(({ folder }) => composed.some((name) => isWithin(name, folder)));
 }
 
 /** Says what the purge of a file or a folder does in these mirrors, and how to remove their copies. */
 function mirrorLines(mirrors: readonly ListedMirror[], place: string): readonly string[] {
   if (mirrors.length === 0) return [];
   const commands = mirrors.map((mirror) => {
-    const [purged, folder] = [place.normalize(), mirror.folder.normalize()];
+    const [purged, folder] = [toName(place), mirror.folder];
     const inner = place !== "/" && purged.startsWith(folder) ? purged.slice(folder.length) : "";
     const copies = `${shellWord(`${mirror.path}/${asideFolder}`)}/*${inner && `/${shellWord(inner)}`}`;
     return `  on ${nameMirror(mirror)}: rm -r ${copies}`;

@@ -7,7 +7,7 @@ import { isMarker, markerNameOf } from "../../protocol/internal_files/marker.ts"
 import { emptyMirrorList, type ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isCommandIdStart } from "../../protocol/records/command_id.ts";
-import { isFolderName, isHeadersFile, quotePath, quoteText } from "../../protocol/records/name.ts";
+import { isFolderName, isHeadersFile, quotePath, quoteText, toName } from "../../protocol/records/name.ts";
 import { logsOf } from "../../file_kinds/sqlite_files.ts";
 import type { PlanAnswer, PlannedStep, Verdict } from "../../protocol/requests.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
@@ -269,7 +269,7 @@ export async function restoreFiles(
   context.print(`${name} as of ${formatTime(time)}`);
   const json = { name, at: new Date(time) };
   confirmMirrors(context, { prefix, steps, mirrors, yes: yes || dryRun });
-  const earlier = steps.find(({ item, to }) => to && to.name.normalize() !== item.normalize())?.to?.name;
+  const earlier = steps.find(({ item, to }) => to && toName(to.name) !== toName(item))?.to?.name;
   if (earlier !== undefined) context.remark(`At that time, its name was ${quotePath(earlier)}`);
   if (dryRun) return await printSteps(context, { steps, json });
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
@@ -330,9 +330,9 @@ function confirmMirrors(
     readonly yes: boolean;
   },
 ): void {
-  const names = steps.filter((step) => obstacleTo(step) === undefined).map(({ item }) => item.normalize());
-  const named = prefix.normalize();
-  const lines = [...Map.groupBy(mirrors, ({ folder }) => folder.normalize())].flatMap(([folder, mirrors]) => {
+  const names = steps.filter((step) => obstacleTo(step) === undefined).map(({ item }) => toName(item));
+  const named = toName(prefix);
+  const lines = [...Map.groupBy(mirrors, ({ folder }) => folder)].flatMap(([folder, mirrors]) => {
     const count = named.startsWith(folder) ? 0 : names.filter((name) => name.startsWith(folder)).length;
     const files = countText(count, "file");
     return count === 0 ? [] : [`  ${folder}: ${files}, mirrored at ${mirrors.map(nameMirror).join(", ")}`];

@@ -2,7 +2,7 @@
 import type { Remote } from "../../client/remote.ts";
 import { unlessFailed } from "../../client/ring_error.ts";
 import type { ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
-import { printable } from "../../protocol/records/name.ts";
+import { printable, toName } from "../../protocol/records/name.ts";
 import { isAboutMissingFile, nameMirror } from "../../status/mirrors.ts";
 import { readMirrorList } from "../../sync/listed_mirrors.ts";
 
@@ -32,6 +32,6 @@ export function isStuckAt(mirror: ListedMirror, name: string): boolean {
 
 /** Whether two names are the same, or one is a folder with the other. */
 function overlap(...names: readonly [string, string]): boolean {
-  const [one = "", other = ""] = names.map((name) => `/${name.normalize()}/`.replace(/\/+/g, "/"));
+  const [one = "", other = ""] = names.map((name) => `/${toName(name)}/`.replace(/\/+/g, "/"));
   return one.startsWith(other) || other.startsWith(one);
 }

@@ -17,7 +17,7 @@ import {
   privacyOf,
 } from "../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { foldersAbove, namesText } from "../../protocol/records/name.ts";
+import { foldersAbove, namesText, toName } from "../../protocol/records/name.ts";
 import type { ListedFile, Privacy, Readers, StatusAnswer } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampZero } from "../../ring/stamp.ts";
@@ -38,7 +38,7 @@ export function unpublishedPlaces(
   files: readonly Pick<FileRecord, "name" | "more">[],
 ): ReadonlySet<string> {
   const { published = [] } = privacy;
-  const isClosed = (folder: string) => !published.some((place) => place.startsWith(folder.normalize()));
+  const isClosed = (folder: string) => !published.some((place) => place.startsWith(toName(folder)));
   return new Set(
     files.filter((file) => isHidden(privacy, file)).map(({ name }) =>
       ["", ...foldersAbove(name)].find(isClosed) ?? name

@@ -19,6 +19,7 @@ import { isAscii, type NewFile, type PutRequest, sourceOf } from "../../files/fi
 import { MountError } from "../../files/problem.ts";
 import { unlisted } from "../../files/walk.ts";
 import { type Mount, mountedFileBytesMax } from "../../protocol/internal_files/mount.ts";
+import { decomposed, pathBelow, toName } from "../../protocol/records/name.ts";
 import type { ClientAnswer, FileAnswer, Replaceable, StoreHabits } from "../../protocol/requests.ts";
 import { keyOfName, nameOfKey } from "../../protocol/records/object_key.ts";
 import { emptySha256, type FileRecord, inlineBytesMax, pageOf } from "../../ring/file_record.ts";
@@ -143,9 +144,9 @@ export class MountedFolder implements ServedFolder {
         case "PUT":
           // An earlier write of this file may take long.
           clearTimeout(this.#held.get(ask.upload ?? "")?.timer);
-          return { answer: await this.#writes.run(item.normalize(), () => this.#put(ask, options)) };
+          return { answer: await this.#writes.run(toName(item), () => this.#put(ask, options)) };
         case "DELETE":
-          return { answer: await this.#writes.run(item.normalize(), () => this.#delete(item, ask.replaces)) };
+          return { answer: await this.#writes.run(toName(item), () => this.#delete(item, ask.replaces)) };
         case "CHANGE":
           throw new TypeError("A CHANGE cannot be sent to a mounted folder");
       }
@@ -168,7 +169,8 @@ export class MountedFolder implements ServedFolder {
    * @throws {MountError}
    */
   async list({ prefix = "", after = "", areKeys, ...query }: ListQuery): Promise<BucketFile[]> {
-    const { folder } = this.mount;
+    // The names begin with the mounted folder as the client spells it.
+    const folder = prefix.slice(0, prefix.length - pathBelow(prefix, this.mount.folder).length);
     const last = after.startsWith(folder) ? after.slice(folder.length) : "";
     if (areKeys) {
       const found = await this.#listKeys({ prefix: prefix.slice(folder.length), after: last, ...query });
@@ -227,7 +229,7 @@ export class MountedFolder implements ServedFolder {
     let found = [""];
     for (const [index, segment] of segments.entries()) {
       const isLast = index === segments.length - 1;
-      const forms = [...new Set([segment, segment.normalize("NFC"), segment.normalize("NFD")])];
+      const forms = [...new Set([segment, toName(segment), decomposed(segment)])];
       const candidates = found.flatMap((start) => forms.map((form) => start + form + (isLast ? "" : "/")));
       found = [];
       for (const candidate of candidates) {
@@ -317,7 +319,7 @@ export class MountedFolder implements ServedFolder {
 
   addressOf(name: string): string {
     const { endpoint, bucket, prefix, folder } = this.mount;
-    return `${endpoint}${bucket}/${prefix}${name.slice(folder.length)}`.normalize();
+    return toName(`${endpoint}${bucket}/${prefix}${pathBelow(name, folder)}`);
   }
 
   prepareCopy({ name, size }: Pick<FileRecord, "name" | "size">): ReceivedBody {
@@ -351,7 +353,7 @@ export class MountedFolder implements ServedFolder {
     const key = this.#keyOf(name);
     const pass = () => this.#change((bucket) => act(bucket.uploadsTo(key)));
     if (!makesObject) return await pass();
-    return await this.#writes.run(name.normalize(), async () => {
+    return await this.#writes.run(toName(name), async () => {
       await this.#assertFree(key, { areKeys: true });
       return await pass();
     });
@@ -545,7 +547,7 @@ export class MountedFolder implements ServedFolder {
 
   /** @throws {MountError} If the store cannot have this key. */
   #keyOf(name: string): string {
-    const key = keyOfName(name.slice(this.mount.folder.length));
+    const key = keyOfName(pathBelow(name, this.mount.folder));
     if (!this.#isRefused(key)) return key;
     const message = `The store of ${this.mount.folder} cannot have keys with //, /./ or /../`;
     throw new MountError(message, { status: 400 });

@@ -6,7 +6,7 @@
  * ordinary photos, which nearly always are all that it will find.
  */
 import type { GpsRemoval, HeldBackPage } from "../../protocol/photo_replies.ts";
-import { isInternalFile } from "../../protocol/records/name.ts";
+import { isInternalFile, toName } from "../../protocol/records/name.ts";
 import { isHiddenFromGuests } from "../../file_kinds/secret_places.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
@@ -110,7 +110,7 @@ async function* listBatches(
   for (const [round, { isOrdinary, prefix }] of [...rounds.entries()].slice(Number(firstRound))) {
     const isWanted = ({ name }: ClientFile) =>
       ordinaryName.test(name) === isOrdinary && !isInternalFile(name) &&
-      (isFolder ? !isHiddenFromGuests(name.slice(place.length)) : name.normalize() === place.normalize()) &&
+      (isFolder ? !isHiddenFromGuests(name.slice(place.length)) : toName(name) === toName(place)) &&
       (prefix !== place || !inner.some((mount) => name.startsWith(mount)));
     for (let last = round === Number(firstRound) ? firstName : "", isLast = false; !isLast;) {
       const limit = isFolder ? listedFiles : 1;

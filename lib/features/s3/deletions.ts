@@ -13,6 +13,7 @@ import { type ClientFile, isInRing } from "../../files/client_file.ts";
 import type { Files } from "../../files/backend.ts";
 import { isUnknown, unknownNames } from "../../files/missing.ts";
 import { factOf } from "../../protocol/records/facts.ts";
+import { decomposed, toName } from "../../protocol/records/name.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { Turns } from "../../runtime/turn.ts";
@@ -234,14 +235,14 @@ function lineOf({ name, stamp }: ClientFile, deletion: Deletion): ListedFile {
  * or a server may be moving a legacy object to an ordinary file.
  */
 function needsStamp(name: string): boolean {
-  return objectAbout(name) !== undefined || name.normalize("NFC") !== name.normalize("NFD");
+  return objectAbout(name) !== undefined || toName(name) !== decomposed(name);
 }
 
 /** Whether a client of S3 has uploaded a file with another form of this key. */
 function hasOtherKey(record: ClientFile, key: string): boolean {
   if (!isInRing(record) || factOf(record, "etag") === undefined) return false;
   const { key: listed } = objectOf(record);
-  return listed !== key && listed.normalize() === key.normalize();
+  return listed !== key && toName(listed) === toName(key);
 }
 
 function hasVersion({ version = "null" }: Deletion): boolean {

@@ -6,7 +6,7 @@
 import type { Files } from "../../files/backend.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { isLongerThan, quoteText } from "../../protocol/records/name.ts";
+import { isLongerThan, isName, quoteText } from "../../protocol/records/name.ts";
 import { indexNameOf, objectAbout, type ObjectName } from "../../protocol/records/object_key.ts";
 import { type FileRecord, nameBytesMax } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -65,7 +65,7 @@ async function move(
     contentType,
     ...(modified !== undefined && { modified }),
     more: withFacts(more, {
-      key: spelling === spelling.normalize() ? undefined : spelling,
+      key: isName(spelling) ? undefined : spelling,
       since: stampMillis(legacy.stamp),
     }),
   };

@@ -8,11 +8,11 @@
  * Keys that are equal up to a delimiter are listed as one common prefix, and skipped in one step.
  */
 import type { ClientFile } from "../../files/client_file.ts";
-import { nameForms } from "../../files/file_request.ts";
 import type { Files } from "../../files/backend.ts";
 import { lookHere } from "../../files/find_file.ts";
 import { lastCharacter } from "../../files/walk.ts";
 import { subjectOf } from "../../protocol/internal_files/names.ts";
+import { toName } from "../../protocol/records/name.ts";
 import {
   indexNameOf,
   legacyNameOf,
@@ -287,7 +287,7 @@ async function findNamed(backend: Files, name: string): Promise<ClientFile | und
   // Lists have no folders that the client may not see.
   const here = subjectOf(name).type === "path" ? "unknown" : lookHere(backend, name, { isGuess: true });
   if (here !== "unknown") return here === "missing" ? undefined : here;
-  const [stored = name] = nameForms(name);
+  const stored = toName(name);
   const found = await backend.list({ prefix: stored, limit: 1 });
   if (found === undefined) throw incompleteListError();
   return found.find((record) => record.name === stored);

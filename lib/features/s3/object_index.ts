@@ -6,8 +6,8 @@
  * and until after it was deleted. S3 ignores an entry without a file.
  */
 import type { Files } from "../../files/backend.ts";
-import { isAscii, nameForms, receiveBytes } from "../../files/file_request.ts";
-import { isLongerThan } from "../../protocol/records/name.ts";
+import { isAscii, receiveBytes } from "../../files/file_request.ts";
+import { isLongerThan, toName } from "../../protocol/records/name.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import {
   indexNameOf,
@@ -45,7 +45,7 @@ export class ObjectIndex {
     for (const file of files) {
       await turns.share();
       const { more, sha256 } = file;
-      const [name = file.name] = nameForms(file.name);
+      const name = toName(file.name);
       const object = sha256 === undefined ? undefined : objectToIndex({ name, ...more && { more } });
       if (object !== undefined) added.set(indexNameOf(object), object);
       const previous = this.#indexedBefore(name);

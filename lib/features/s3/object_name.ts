@@ -2,9 +2,8 @@
  * Object names: the object `a.jpg` in the bucket `photos` is the file `photos/a.jpg`. Keys that no file can have become
  * other names (`lib/protocol/records/object_key.ts`).
  */
-import { nameForms } from "../../files/file_request.ts";
 import type { Files } from "../../files/backend.ts";
-import { isInternalFile, isLongerThan, nameError } from "../../protocol/records/name.ts";
+import { isInternalFile, isLongerThan, nameError, toName } from "../../protocol/records/name.ts";
 import { fileOf, indexNameOf, namesOf, type ObjectName } from "../../protocol/records/object_key.ts";
 import { nameBytesMax } from "../../ring/file_record.ts";
 import { S3Error } from "./s3_error.ts";
@@ -27,7 +26,7 @@ export function checkBucketName(bucket: string): void {
 export function nameOf(backend: Files, bucket: string, key: string): string {
   checkBucketName(bucket);
   const name = fileOf({ bucket, key });
-  const isIndexed = name.normalize() !== plainName(bucket, key) && backend.folderOf(name).hasRecords;
+  const isIndexed = toName(name) !== plainName(bucket, key) && backend.folderOf(name).hasRecords;
   const entry = isIndexed ? indexNameOf({ bucket, key }) : "";
   if (isLongerThan(name, nameBytesMax) || entry.length > nameBytesMax) {
     const most = Math.floor((nameBytesMax - indexNameOf({ bucket, key: "" }).length) / 2);
@@ -45,7 +44,7 @@ export function nameOf(backend: Files, bucket: string, key: string): string {
 export function namesIn(backend: Pick<Files, "folderOf">, object: ObjectName): readonly string[] {
   const names = namesOf(object);
   if (!backend.folderOf(fileOf(object)).hasRecords) return names.slice(0, 1);
-  return names.map((name) => nameForms(name)[0] ?? name);
+  return names.map(toName);
 }
 
 /** The name of a file with this key. It may be invalid. */

@@ -17,7 +17,7 @@ import { askRing, findRecord, lookHere, type LookOptions } from "../../files/fin
 import { contentTypeLengthMax } from "../../protocol/field.ts";
 import { factOf, type Facts, factsOf, storedFieldNames } from "../../protocol/records/facts.ts";
 import { isCodeType, plainTextType } from "../../protocol/records/guest_files.ts";
-import { isLongerThan, nameError } from "../../protocol/records/name.ts";
+import { isLongerThan, isName, nameError, toName } from "../../protocol/records/name.ts";
 import { fileOf, legacyNameOf, objectOf, objectToIndex } from "../../protocol/records/object_key.ts";
 import { inlineBytesMax, nameBytesMax, newerOf } from "../../ring/file_record.ts";
 import { closing } from "../../runtime/closing.ts";
@@ -105,7 +105,7 @@ export class Objects {
     const [name = "", marker] = namesIn(this.#backend, object);
     const plain = plainName(bucket, key);
     const findFile = async () => isLongerThan(name, nameBytesMax) ? undefined : await this.findFile(name, options);
-    if (name === plain && name === name.normalize()) return await findFile();
+    if (name === plain && isName(name)) return await findFile();
     const guess = { isGuess: true };
     // Comes first: the object may become an ordinary file at this moment.
     const legacy = await this.findFile(legacyNameOf(object), guess);
@@ -306,7 +306,7 @@ export class Objects {
       ? { contentType: put.contentType, type: facts.type }
       : typesOf(put, contentType);
     const spelling = isFolder ? object.key.slice(0, -1) : object.key;
-    const key = spelling === spelling.normalize() ? undefined : spelling;
+    const key = isName(spelling) ? undefined : spelling;
     const more = encodeFacts({ ...facts, type: types.type, key });
     const ask = { ...put, item, contentType: types.contentType, more };
     const options = { areKeys: true, setsKey: true, setsAcl: facts.acl !== undefined, ...(sources && { sources }) };
@@ -396,7 +396,7 @@ export class Objects {
   async setPublic(request: WebRequest, source: ClientFile, isPublic: boolean): Promise<boolean> {
     const given: Facts = { acl: isPublic ? "public-read" : "private" };
     const name = fileOf(objectOf(source));
-    const replaces = source.name.normalize() === name.normalize() ? source.stamp : undefined;
+    const replaces = toName(source.name) === toName(name) ? source.stamp : undefined;
     try {
       await this.#copyVersion(request, { source, name, given, isReplaced: false, replaces });
       return true;
@@ -418,7 +418,7 @@ export class Objects {
   }): Promise<string> {
     const { size, contentType } = source;
     const givenType = isReplaced ? request.headers["content-type"] : undefined;
-    const isSame = source.name.normalize() === name.normalize();
+    const isSame = toName(source.name) === toName(name);
     if (this.options.isAppendOnly && isSame) throw appendOnly();
     const refusal = this.#backend.putRefusal(name, size, { areKeys: true, isStored: true });
     if (refusal !== undefined) throw errorOfStatus(refusal.status, refusal.error);

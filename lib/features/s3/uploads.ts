@@ -28,7 +28,7 @@ import { markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { internalNames, partName } from "../../protocol/internal_files/names.ts";
 import { factOf, type Facts, factsOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
-import { foldersAbove } from "../../protocol/records/name.ts";
+import { foldersAbove, withName } from "../../protocol/records/name.ts";
 import { type Algorithm, algorithmOf, type Checksum, createChecksum } from "./checksum.ts";
 import { emptySha256 } from "../../ring/file_record.ts";
 import { closing } from "../../runtime/closing.ts";
@@ -378,7 +378,7 @@ export class Uploads {
     { bucket, id }: { readonly bucket: string; readonly id: string },
   ): Promise<boolean> {
     const { stamp: begun = "" } = await this.#files.file(uploadName(bucket, id)) ?? {};
-    const places = [name, ...foldersAbove(name).map(markerNameOf)].map((name) => ({ name }));
+    const places = [name, ...foldersAbove(name).map(markerNameOf)].map((name) => withName({ name }));
     const newest = await findNewest(this.#backend, places);
     if ("status" in newest) throw errorOfStatus(newest.status, newest.error);
     return places.map(({ name }) => newest(name)).some((record) =>

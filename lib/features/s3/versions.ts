@@ -7,6 +7,7 @@
 import type { ClientFile } from "../../files/client_file.ts";
 import type { Files } from "../../files/backend.ts";
 import { lastCharacter } from "../../files/walk.ts";
+import { toName } from "../../protocol/records/name.ts";
 import {
   fileOf,
   indexNameOf,
@@ -199,7 +200,7 @@ async function* versionsAfter(backend: Files, { bucket, prefix, keyMarker, idMar
   };
   const starts = new Set([prefix, nameStart(prefix)]);
   const isAtName = marked.length > 0 && !await isCurrent(backend, { bucket, key: keyMarker });
-  const after = isAtName ? fileOf({ bucket, key: keyMarker }).slice(bucket.length + 1).normalize() : keyMarker;
+  const after = isAtName ? toName(fileOf({ bucket, key: keyMarker }).slice(bucket.length + 1)) : keyMarker;
   const lists = [...[...starts].map(readFiles), readIndex, readLegacy];
   const merged = new MergedKeys(lists, after);
   for (let found = await merged.next(); found !== undefined; found = await merged.next()) {
@@ -225,5 +226,5 @@ async function isCurrent(backend: Files, object: ObjectName): Promise<boolean> {
 /** The beginning of the names of the files whose keys begin with a text. */
 function nameStart(prefix: string): string {
   const end = prefix.lastIndexOf("/");
-  return end === -1 ? prefix : `${nameOfKey(prefix.slice(0, end))}${prefix.slice(end)}`.normalize();
+  return end === -1 ? prefix : toName(`${nameOfKey(prefix.slice(0, end))}${prefix.slice(end)}`);
 }

@@ -8,14 +8,13 @@
 import type { SiteRules } from "../../files/access/site_rules.ts";
 import { type ClientFile, isInRing } from "../../files/client_file.ts";
 import { bucketRefusal } from "../../files/change.ts";
-import { storedForm } from "../../files/file_request.ts";
 import type { PlacedLock } from "../../protocol/internal_files/lock_file.ts";
 import { assertKnown, findMissing, missingError } from "../../files/missing.ts";
 import { type Problem, ResourceError, StatusError } from "../../files/problem.ts";
 import { spellingOf } from "../../files/access/spellings.ts";
 import type { FileChange, Files } from "../../files/backend.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
-import { foldersOf, nameError, parentOf } from "../../protocol/records/name.ts";
+import { foldersOf, nameError, parentOf, toName } from "../../protocol/records/name.ts";
 import { childElements, decodeXml, escapeXml, type XmlElement, XmlError, type XmlName } from "../../runtime/xml.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { etagInSite, judge, lastModifiedOf, storedEtag, versionOf } from "../../web/files/conditional.ts";
@@ -357,7 +356,7 @@ export class Dav {
     const overwrite = String(headers.overwrite ?? "T").toUpperCase();
     if (overwrite !== "T" && overwrite !== "F") throw new ResourceError(400, "Overwrite is T or F");
     const spelled = destinationOf(request, target);
-    const to = storedForm(spelled);
+    const to = toName(spelled);
     const isMove = method === "MOVE";
     const isFolder = (target.hasSlash || await this.#resources.file(path) === undefined) &&
       await this.#resources.isFolder(path);
@@ -589,7 +588,7 @@ function destinationOf(request: WebRequest, target: DavTarget): string {
     const reason = found.type === "invalid" ? found.detail : "The destination is not a file or a folder";
     throw new ResourceError(403, reason);
   }
-  const error = nameError(storedForm(path));
+  const error = nameError(toName(path));
   if (`${path}/` !== target.root && path !== "" && error === undefined) return path;
   throw new ResourceError(403, error ?? "The root folder cannot be replaced");
 }

@@ -9,13 +9,13 @@ import type { FileAnswer, ListedFile } from "../../protocol/requests.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { type ClientFile, isInRing } from "../../files/client_file.ts";
 import { notWritten } from "../../files/conditional_write.ts";
-import { receiveBytes, storedForm } from "../../files/file_request.ts";
+import { receiveBytes } from "../../files/file_request.ts";
 import type { ChangeOptions, ChangeResult, FileChange, Files } from "../../files/backend.ts";
 import { currentRequester, handleFor } from "../../files/client_changes.ts";
 import { internalNames, pathFolders } from "../../protocol/internal_files/names.ts";
 import { commandId } from "../../protocol/records/command_id.ts";
 import { contentTypeOf, storedContentType } from "../../file_kinds/content_type.ts";
-import { foldersOf, nameError, quoteText } from "../../protocol/records/name.ts";
+import { foldersOf, nameError, quoteText, toName } from "../../protocol/records/name.ts";
 import { shortenWhat } from "../../protocol/records/origin.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import { SharedTexts } from "../../protocol/wire/shared_texts.ts";
@@ -70,7 +70,7 @@ export function davTarget({ headers }: WebRequest, target: RootedTarget): DavTar
   // Each proxy on the way may add a part.
   const base = headers["x-forwarded-prefix"]?.toString().replace(/\/?\s*(,\s*|$)/g, "") ?? "";
   const spelled = pathIn(target);
-  return { path: storedForm(spelled), spelled, root: target.root, hasSlash: target.type === "folder", base };
+  return { path: toName(spelled), spelled, root: target.root, hasSlash: target.type === "folder", base };
 }
 
 /** The path of a file or a folder as the client sees it. */
@@ -85,7 +85,7 @@ export function hrefOf(
 /** The path in a URL of the client, or in a path; `undefined` if it is not a file or a folder here. */
 export function pathOf(url: string, target: Pick<DavTarget, "root" | "base">): string | undefined {
   const path = spelledPathOf(url, target);
-  return path && storedForm(path);
+  return path && toName(path);
 }
 
 /** The same in the client's form of Unicode. */

@@ -7,7 +7,7 @@
 import { isMarker, markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { foldersAbove, topOf } from "../../protocol/records/name.ts";
+import { foldersAbove, isName, toName, topOf } from "../../protocol/records/name.ts";
 import { keyOfName, uploadedKeyOf } from "../../protocol/records/object_key.ts";
 import { exists, type FileRecord } from "../../ring/file_record.ts";
 import type { FileChange, Files } from "../backend.ts";
@@ -22,7 +22,7 @@ export interface KeyRecords extends Pick<Files, "look"> {
 
 /** The line that puts a file or a marker, with the key that its record gets. `before` has or just had its name. */
 export function withListedKey(backend: KeyRecords, line: FileChange, before: FileRecord | undefined): FileChange {
-  const name = line.name.normalize();
+  const name = toName(line.name);
   const place = placeOf(name);
   if (place === undefined) return line;
   const parts = keyOf({ ...line, name }).split("/");
@@ -31,7 +31,7 @@ export function withListedKey(backend: KeyRecords, line: FileChange, before: Fil
   const isEdit = before !== undefined && exists(backend.look(name)) && !isMarker(name);
   const start = isEdit ? keyOf(before).split("/") : foldersListed(backend, place);
   const listed = [...parts.slice(0, -1), ...last].map((part, depth) => start[depth] ?? part).join("/");
-  const key = listed === listed.normalize() ? undefined : listed;
+  const key = isName(listed) ? undefined : listed;
   if (key === factOf(line, "key")) return line;
   const more = withFacts(line.more, { key });
   return isTooLong({ more }) ? line : { ...line, more };

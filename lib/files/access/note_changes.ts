@@ -1,7 +1,7 @@
 /** Gives a write the facts and the notes that keep passwords through a merge (`password_notes.ts`). */
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { factOf, type PasswordRule, withFacts } from "../../protocol/records/facts.ts";
-import { folderAbove, isHeadersFile, isInternalFile } from "../../protocol/records/name.ts";
+import { folderAbove, isHeadersFile, isInternalFile, toName } from "../../protocol/records/name.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
@@ -50,7 +50,7 @@ export async function notePasswords(
     if (!isTooLong({ more })) lines[index] = { ...line, more };
   }
   const rules: PasswordRule[] = [];
-  for (const { name } of headers) rules.push(...await findChangedRules(folderAbove(name.normalize()), write, lines));
+  for (const { name } of headers) rules.push(...await findChangedRules(folderAbove(name), write, lines));
   return rules;
 }
 
@@ -108,12 +108,12 @@ async function findLeftOpen(
   lines: readonly ListedFile[],
 ): Promise<ReadonlySet<string>> {
   const [paths, turns] = [new Set<string>(), new Turns()];
-  const written = new Set(lines.map(({ name }) => name.normalize()));
+  const written = new Set(lines.map(({ name }) => name));
   for (const prefix of await before.prefixesRuledBy(folder)) {
     if (!backend.folderOf(prefix).hasRecords) continue;
     for await (const { name } of walk(backend, { prefix, limit: pageRecordsMax })) {
       if (turns.isOver) await turns.share();
-      const guard = written.has(name.normalize()) || !isContent(name)
+      const guard = written.has(toName(name)) || !isContent(name)
         ? undefined
         : await before.passwordOf(name, { repaired: new Set([folder]) });
       if (guard === undefined || "detail" in guard.protection) continue;

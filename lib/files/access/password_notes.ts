@@ -17,6 +17,7 @@
 import { hash } from "node:crypto";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { factOf, type PasswordRule, withFacts } from "../../protocol/records/facts.ts";
+import { toName } from "../../protocol/records/name.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
@@ -78,7 +79,7 @@ export function isLocked(
 
 /** The length of the place that the rule of a note protects; -1 if the rule is not for this file. */
 function depthIn({ folder, headers }: PasswordNote, file: string): number {
-  const name = file.normalize();
+  const name = toName(file);
   if (folderBeside(name) === folder) return headers.protectionOf(startPagePath) === undefined ? -1 : name.length;
   const found: Protection | undefined = name.startsWith(folder)
     ? headers.protectionOf(`/${name.slice(folder.length)}`)

@@ -4,7 +4,7 @@ import { audienceRule } from "../../file_kinds/secret_places.ts";
 import { isClosing } from "../../protocol/internal_files/marker.ts";
 import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
-import { folderAbove, foldersAbove, isWithin } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, isWithin, toName } from "../../protocol/records/name.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
 import type { Files } from "../backend.ts";
 import type { KeyRights } from "../key_rights.ts";
@@ -24,7 +24,7 @@ export async function findAudiences(
   backend: Files,
   { place: given, key }: { readonly place: string; readonly key: KeyRights | undefined },
 ): Promise<readonly PlaceAudience[] | undefined> {
-  const top = given.normalize();
+  const top = toName(given);
   if (key !== undefined && (key.isLink || !key.mayRead(top))) return undefined;
   if (await backend.privacy.learn() !== undefined) return undefined;
   const found = await unlessUnlisted(findVisitors(backend, top).then((places) => addGuests(backend, { top, places })));
@@ -48,7 +48,7 @@ async function findVisitors(backend: Files, top: string): Promise<readonly Place
     return places.map((place) => ({ place, audience: isPublished(privacy, place) ? "visitors" : "nobody" }));
   }
   for await (const marker of walk(backend, { prefix: internalNames.markers + top, tombstones: true })) {
-    if (isClosing(marker)) places.push(placeOf(marker.name.normalize()) ?? top);
+    if (isClosing(marker)) places.push(placeOf(marker.name) ?? top);
   }
   const [rules, found]: [SiteRules, PlaceAudience[]] = [new SiteRules(backend), []];
   for (const place of places) {
@@ -81,7 +81,7 @@ async function addGuests(
   const lists = await listKeys(backend, { isWhole: true });
   if (lists === undefined) throw new UnlistedError();
   const shared = (lists.shares ?? []).filter(({ isLink }) => isLink)
-    .flatMap(({ read, write, files = [] }) => [...read, ...write, ...files].map((place) => place.normalize()))
+    .flatMap(({ read, write, files = [] }) => [...read, ...write, ...files])
     .filter((place) => overlap(place, top));
   const guestsOf = audienceRule(shared.map((place) => ({ place, audience: "guests" })));
   const audienceOf = (place: string): Audience =>

@@ -15,7 +15,7 @@ import { factOf, type PasswordRule, withFacts } from "../../protocol/records/fac
 import { quoteText } from "../../protocol/records/name.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 import { Turns } from "../../runtime/turn.ts";
-import type { FileChange, Files, NameOptions, Refused } from "../backend.ts";
+import type { Files, NamedChange, NameOptions, Refused } from "../backend.ts";
 import { currentRequester } from "../client_changes.ts";
 import { findSuspect } from "./guesses.ts";
 import { findLostPassword } from "./kept_passwords.ts";
@@ -30,7 +30,7 @@ import { Write, type Writes } from "./write_intent.ts";
 
 /** A change, and the state that decides about it. */
 export interface Change {
-  readonly files: readonly FileChange[];
+  readonly files: readonly NamedChange[];
   /** The privacy after the change. */
   readonly privacy: Privacy;
   /** The options of a write that is no part of a change. */

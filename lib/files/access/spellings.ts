@@ -1,6 +1,6 @@
 /**
  * Spellings: the form of Unicode in which a client has named a new file or folder. The ring stores the composed form
- * (`../file_request.ts`), but WebDAV lists the spelling: a program that syncs has to find the name that it has uploaded.
+ * (`Name`), but WebDAV lists the spelling: a program that syncs has to find the name that it has uploaded.
  *
  * A name keeps its spelling while it has a file, as on a Mac's disk. If an edit changed it, such a program would see
  * a new file and a deleted one.
@@ -8,7 +8,7 @@
 import { isMarker } from "../../protocol/internal_files/marker.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { movedTo } from "../../protocol/records/move.ts";
-import { folderAbove, isInternalFile } from "../../protocol/records/name.ts";
+import { folderAbove, isInternalFile, isName, spelledName, toName } from "../../protocol/records/name.ts";
 import { exists, type FileRecord } from "../../ring/file_record.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import { type KeyRecords, withListedKey } from "./listed_keys.ts";
@@ -23,13 +23,13 @@ type Records = Pick<Files, "look" | "past" | "folderOf"> & KeyRecords;
 export function spellingOf(record: { readonly name: string; readonly more?: string | undefined }): string {
   const [last, spelling] = [lastPartOf(record.name), factOf(record, "spelling")];
   // A server of an older release copies the fact to other names.
-  return spelling?.normalize() === last ? spelling : last;
+  return spelling !== undefined && toName(spelling) === last ? spelling : last;
 }
 
 /** The line of a change, with the spelling that the last part of `name` has. */
 export function spelledAs<Line extends { readonly more?: string }>(line: Line, name: string): Line {
   const last = lastPartOf(name);
-  const spelling = last === last.normalize() ? undefined : last;
+  const spelling = isName(last) ? undefined : last;
   if (spelling === factOf(line, "spelling")) return line;
   const more = withFacts(line.more, { spelling });
   return isTooLong({ more }) ? line : { ...line, more };
@@ -61,10 +61,10 @@ function withSpelling(backend: Records, line: FileChange): FileChange {
   if (before !== undefined) return spelledAs(line, spellingOf(before));
   // A folder exists without a marker, too. One that only gets a permission is not new.
   const isNew = !isMarker(name) || (line.replaces === "" && factOf(line, "acl") === undefined);
-  if (!isNew) return spelledAs(line, spellingOf({ ...line, name: name.normalize() }));
+  if (!isNew) return spelledAs(line, spellingOf({ ...line, name: toName(name) }));
   // S3 has composed the name already.
   const key = lastPartOf(factOf(line, "key") ?? "");
-  return spelledAs(line, key.normalize() === lastPartOf(name) ? key : spellingOf(line));
+  return spelledAs(line, toName(key) === lastPartOf(name) ? key : spellingOf({ ...line, name: spelledName(line) }));
 }
 
 function withKey(backend: Records, line: FileChange): FileChange {

@@ -19,6 +19,7 @@ import {
   indexName,
   isInternalFile,
   quoteText,
+  toName,
   topOf,
 } from "../../protocol/records/name.ts";
 import { deployDepthOf } from "../../protocol/records/origin.ts";
@@ -92,7 +93,7 @@ async function findUploads({ writes, turns }: PlannedWrite): Promise<readonly Up
     if (sha256 === undefined || size === 0 || !isContent(name) || sources.length > 0) continue;
     const isNew = !exists(write.here);
     if (factOf(line, "restores") !== undefined || (!isNew && write.here?.sha256 === sha256)) continue;
-    uploads.push({ name: name.normalize(), sha256, size, isNew });
+    uploads.push({ name, sha256, size, isNew });
   }
   return uploads;
 }
@@ -154,7 +155,7 @@ async function findProtectedCopies(
   for await (const record of same.filesWith(sha256, prefix)) {
     if (turns.isOver) await turns.share();
     copies ??= new Map();
-    const name = record.name.normalize();
+    const name = toName(record.name);
     if (isInternalFile(name) || !isPublished(backend.privacy.now, name)) continue;
     if (await isPublic(name)) return [];
     const guard = await before.passwordOf(name, { repaired });
@@ -194,7 +195,7 @@ async function hasFile({ backend, turns }: PlannedWrite, { prefixes, test }: Fil
   for (const prefix of prefixes) {
     for await (const { name, size } of walk(backend, { prefix, limit: searchedAtOnce })) {
       if (turns.isOver) await turns.share();
-      if (await test({ name: name.normalize(), size })) return true;
+      if (await test({ name: toName(name), size })) return true;
     }
   }
   return false;
@@ -204,9 +205,8 @@ async function hasFile({ backend, turns }: PlannedWrite, { prefixes, test }: Fil
 async function keepsFile(write: PlannedWrite, { prefixes, test }: FileSearch): Promise<boolean> {
   const { stored, names, turns } = write;
   const starts = [...prefixes];
-  for (const { name: given, size = 0 } of stored()) {
+  for (const { name, size = 0 } of stored()) {
     if (turns.isOver) await turns.share();
-    const name = given.normalize();
     if (starts.some((start) => name.startsWith(start)) && await test({ name, size })) return true;
   }
   return await hasFile(write, { prefixes, test: (file) => !names().has(file.name) && test(file) });
@@ -253,7 +253,7 @@ async function findMistypedRule(write: UploadingWrite): Promise<Refused | undefi
 async function findNewIdleRule(write: UploadingWrite, headers: readonly ListedFile[]): Promise<Refused | undefined> {
   const { before, after } = write;
   const added: Rule[] = [];
-  for (const folder of headers.map(({ name }) => folderAbove(name.normalize()))) {
+  for (const folder of headers.map(({ name }) => folderAbove(name))) {
     const paths = (await after.pathsIn(folder)).closed.difference((await before.pathsIn(folder)).closed);
     for (const path of paths) added.push({ folder, path });
   }
@@ -327,7 +327,7 @@ async function findPageData(write: UploadingWrite): Promise<Refused | undefined>
   let deleted: ReadonlySet<string> | undefined;
   const willExist = async (page: string) => {
     deleted ??= new Set(
-      writes().filter(({ line }) => line.sha256 === undefined).map(({ line }) => line.name.normalize()),
+      writes().filter(({ line }) => line.sha256 === undefined).map(({ line }) => line.name),
     );
     if (names().has(page)) return !deleted.has(page);
     return (await listOrThrow(backend, { prefix: page, limit: 1 }))[0]?.name === page;

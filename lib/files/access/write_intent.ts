@@ -4,6 +4,7 @@
  */
 import { subjectOf } from "../../protocol/internal_files/names.ts";
 import { type Acl, factOf } from "../../protocol/records/facts.ts";
+import { toName } from "../../protocol/records/name.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { FileChange, Files, NameOptions, Source } from "../backend.ts";
@@ -64,7 +65,7 @@ function decodeIntent(write: Write, { setsAcl = false }: NameOptions = {}): Inte
   if (acl !== undefined) {
     // Commands set a permission by listing the file's own content again.
     const keepsContent = line.sha256 === write.here?.sha256 && !isRestore &&
-      sources.every((source) => source.name.normalize() === line.name.normalize());
+      sources.every((source) => toName(source.name) === line.name);
     // A legacy object keeps its permission when it becomes a file.
     const wasLegacyObject = sources.some((source) => subjectOf(source.name).type === "object");
     const isAsked = setsAcl || wasLegacyObject || (keepsContent && factOf(line, "aclFrom") === undefined);
@@ -75,12 +76,11 @@ function decodeIntent(write: Write, { setsAcl = false }: NameOptions = {}): Inte
 
 /** The file that a line of a change copies. Clients move a file with two lines, of which the second one deletes it. */
 export function sourcesOf(files: readonly FileChange[], index: number): readonly Source[] {
-  const { name = "", sha256, source, more = "" } = files[index] ?? {};
+  const { sha256, source, more = "" } = files[index] ?? {};
   if (source !== undefined) return [source];
   // A version under an earlier name has the readers of that name.
   const { name: earlier, stamp } = factOf({ more }, "restores") ?? {};
   if (earlier !== undefined && stamp !== undefined) return [{ name: earlier, stamp, more }];
-  // The line that deletes the same name in another form of Unicode may come in between.
-  const next = files[index + (files[index + 1]?.name.normalize() === name ? 2 : 1)];
+  const next = files[index + 1];
   return sha256 !== undefined && next?.moved === true ? [{ name: next.name }] : [];
 }

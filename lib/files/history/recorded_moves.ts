@@ -5,7 +5,7 @@
 import { isMarker } from "../../protocol/internal_files/marker.ts";
 import { factOf, factsBytesMax, type Move, withFacts } from "../../protocol/records/facts.ts";
 import { moveBetween, movedTo } from "../../protocol/records/move.ts";
-import { isLongerThan } from "../../protocol/records/name.ts";
+import { isLongerThan, toName } from "../../protocol/records/name.ts";
 import { isMirrorCommand } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
@@ -47,7 +47,7 @@ export async function findMoves(lines: readonly FileChange[], look: Look): Promi
     const from = isRestore ? lastNameOf(to, look) : stated.get(to) ?? sourcesOf(lines, index)[0]?.name ?? "";
     const deletion = deletions.get(from);
     if (deletion === undefined || !(deletion.moved || isRestore) || moves.has(from)) return;
-    if (from.normalize() === to.normalize() || look(from)?.sha256 !== sha256) return;
+    if (toName(from) === to || look(from)?.sha256 !== sha256) return;
     const depth = isRestore
       ? depthOfTarget(look(to))
       : depths.getOrInsertComputed(deletion.more, () => factOf(deletion, "removes"));

@@ -9,7 +9,7 @@
 import { isForVisitors } from "../../protocol/internal_files/visited_folder.ts";
 import { commandKindOf, restoredFolderOf, undoneBy } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { foldersAbove, quoteFolder } from "../../protocol/records/name.ts";
+import { foldersAbove, quoteFolder, toName } from "../../protocol/records/name.ts";
 import { deployDepthIn, deployDepthOf, type Origin, originOf, putByOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
@@ -74,10 +74,11 @@ export class SiteDeploys {
 
   /** Whether a later deploy has changed a site. The deploy of an inner folder counts only for files that both wrote. */
   async #hasChanged(later: DatedCommand, { id, folder }: SiteDeploy): Promise<boolean> {
-    const other = restoredFolderOf(later)?.normalize() ?? await this.#findFolder(later);
+    const restored = restoredFolderOf(later);
+    const other = restored === undefined ? await this.#findFolder(later) : toName(restored);
     if (other === undefined || !(folder.startsWith(other) || other.startsWith(folder))) return false;
     for await (const writes of this.#log.fileWritesOf(later)) {
-      for (const write of writes.filter(({ name }) => name.normalize().startsWith(folder))) {
+      for (const write of writes.filter(({ name }) => toName(name).startsWith(folder))) {
         const records = this.#source.history.versions(write.name);
         if (other.length > folder.length && !records.some((record) => originOf(record).command === id)) continue;
         const before = records.find(({ stamp }) => stamp < write.stamp);
@@ -113,5 +114,5 @@ export class SiteDeploys {
 }
 
 function folderAt(name: string, depth: number): string {
-  return foldersAbove(name.normalize()).slice(0, depth).at(-1) ?? "";
+  return foldersAbove(toName(name)).slice(0, depth).at(-1) ?? "";
 }

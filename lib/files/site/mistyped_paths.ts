@@ -1,4 +1,5 @@
 /** Finds the files that the path of a rule would match without a slip of its author. */
+import { withoutAccents } from "../../protocol/records/name.ts";
 import { fixedStartOf } from "./path_table.ts";
 
 /** Shorter words often differ in only one letter, as `en` and `es` do. */
@@ -23,7 +24,7 @@ export function nearMatcher(path: string, folder: string): (name: string) => boo
 
 /** The parts of a path, without capitals, accents and the ending of a page. */
 function partsOf(path: string): readonly string[] {
-  const plain = path.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase().replace(/\.html$/, "");
+  const plain = withoutAccents(path).replace(/\.html$/, "");
   return plain.split("/").filter((part) => part !== "");
 }
 

@@ -9,7 +9,7 @@
  * patterns that begin like its path.
  */
 
-import { encodeReference, quotePath } from "../../protocol/records/name.ts";
+import { encodeReference, quotePath, toName } from "../../protocol/records/name.ts";
 import { numberText } from "../../runtime/counts.ts";
 
 /** How many rules a table has at most: those for one path, and those with `:name` or `*`. */
@@ -114,7 +114,7 @@ export class PathTable<Rule> {
   /** The rules for a decoded path, in their order. */
   match(asked: string): readonly Match<Rule>[] {
     // Clients may use another form of Unicode than the file with the rules.
-    const path = asked.normalize();
+    const path = toName(asked);
     const found: (Match<Rule> & { readonly order: number })[] = [];
     for (const { rule, order } of this.#plain.get(withoutSlash(path)) ?? []) {
       found.push({ rule, order, captures: {} });
@@ -147,7 +147,7 @@ function parsePath(path: string, withBelow: boolean): Pattern | string | { reado
   let decoded: string;
   try {
     // An encoded `*` or `:` stands for the character itself.
-    decoded = decodeURIComponent(withoutSlash(path).replace(/%(?=2a|3a)/gi, "%25")).normalize();
+    decoded = toName(decodeURIComponent(withoutSlash(path).replace(/%(?=2a|3a)/gi, "%25")));
   } catch {
     return { problem: "the path is not percent-encoded UTF-8" };
   }
@@ -210,7 +210,7 @@ export function rulePathOf(name: string): string {
 /** The decoded path of a rule up to its first placeholder, without the slash at its beginning. */
 export function fixedStartOf(path: string): string {
   const [start = ""] = path.split(/\*|(?<=\/):/, 1);
-  return decodeURIComponent(start.slice(1)).normalize();
+  return toName(decodeURIComponent(start.slice(1)));
 }
 
 /** A path without the slash at its end. */

@@ -11,6 +11,7 @@
  * `/a /a/ 301` applies to `/a`, but not to `/a/`: the browser would go round for ever. For the same reason, a rule that
  * only adds or removes the slash never replaces a file: that redirects to its own address.
  */
+import { decomposed, toName } from "../../protocol/records/name.ts";
 import { isInvalidText } from "../../runtime/text.ts";
 import {
   type Captures,
@@ -88,7 +89,7 @@ export class Redirects {
       // Two slashes would begin the name of another host, which the author of a link could choose (open redirect). At
       // the end, `/a/* /a/:splat/` would add one each time.
       const location = locationOf(match, { path, sent }).replace(/^\/{2,}|(?<!\/)\/{2,}(?=[?#]|$)/g, "/");
-      const [from, to] = [path.normalize(), isRedirect(rule) ? pathIn(location) : undefined];
+      const [from, to] = [toName(path), isRedirect(rule) ? pathIn(location) : undefined];
       if (from === to) continue;
       const isOnlySlash = to !== undefined && withoutSlash(from) === withoutSlash(to);
       return { ...rule, location, ...isOnlySlash && { isOnlySlash, isForced: false } };
@@ -123,15 +124,15 @@ function capturesAsSent(
   spans: NonNullable<Match<Redirect>["spans"]>,
   { path, sent }: { path: string; sent: string },
 ): Captures | undefined {
-  if (pathIn(sent) !== path.normalize()) return undefined;
+  if (pathIn(sent) !== toName(path)) return undefined;
   // For each position in the decomposed path, where it is in `sent`. Only that form can be counted character by character.
   const offsets = [0];
   for (const { 0: text, 1: skipped, index } of sent.matchAll(sentCharacter)) {
-    const length = skipped === undefined ? decodeURIComponent(text).normalize("NFD").length : 0;
+    const length = skipped === undefined ? decomposed(decodeURIComponent(text)).length : 0;
     for (let count = 0; count < length; count++) offsets.push(index + text.length);
   }
   offsets[offsets.length - 1] = sent.length;
-  const offsetOf = (at: number) => offsets[path.normalize().slice(0, at).normalize("NFD").length];
+  const offsetOf = (at: number) => offsets[decomposed(toName(path).slice(0, at)).length];
   return Object.fromEntries(
     Object.entries(spans).map(([name, [start, end] = [0, 0]]) => {
       const text = sent.slice(offsetOf(start), offsetOf(end));
@@ -145,7 +146,7 @@ function capturesAsSent(
 function pathIn(location: string): string | undefined {
   const [path = ""] = location.split(/[?#]/, 1);
   try {
-    return decodeURIComponent(path).normalize().replace(/(?<=\/)\.?(?:\/|$)/g, "");
+    return toName(decodeURIComponent(path)).replace(/(?<=\/)\.?(?:\/|$)/g, "");
   } catch {
     return undefined;
   }

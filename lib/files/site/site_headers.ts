@@ -26,6 +26,7 @@
  * Servers also refuse passwords below a path with a final colon, such as `/members:`. But a stored file may have them.
  * Those passwords protect the path without the colon, and everything below it. The rule's other lines have no effect.
  */
+import { toName } from "../../protocol/records/name.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { decodeText } from "../../runtime/text.ts";
 import type { ReplyFields } from "../problem.ts";
@@ -183,7 +184,7 @@ export class SiteHeaders {
   /** The files and folders, relative to this file, in which its passwords may let visitors in. */
   get passwordPlaces(): readonly string[] {
     if (this.flaw !== undefined) return [""];
-    return this.protectedPaths.map((path) => decodeURI(path).normalize().slice(1).replace(/[^/]*[*:].*/s, ""));
+    return this.protectedPaths.map((path) => toName(decodeURI(path)).slice(1).replace(/[^/]*[*:].*/s, ""));
   }
 
   /** The header fields for a decoded path: often the same object as before, which has a known entity tag. */
@@ -272,7 +273,7 @@ export class SiteHeaders {
   exemptedFolderOf(path: string): string | undefined {
     if (this.#rulesWithUsers(path).every(({ users }) => users === undefined)) return undefined;
     const [, folder] = /^\/([^/]+\/)\*/.exec(this.exceptionFor(path)?.path ?? "") ?? [];
-    return folder && decodeURIComponent(folder).normalize();
+    return folder && toName(decodeURIComponent(folder));
   }
 
   #rulesWithUsers(path: string): readonly Rule[] {

@@ -14,7 +14,14 @@ import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isRuleName } from "../../protocol/records/guest_files.ts";
 import { movedTo } from "../../protocol/records/move.ts";
-import { folderAbove, foldersAbove, foldersOf, isFolderName, isInternalFile } from "../../protocol/records/name.ts";
+import {
+  folderAbove,
+  foldersAbove,
+  foldersOf,
+  isFolderName,
+  isInternalFile,
+  toName,
+} from "../../protocol/records/name.ts";
 import { isOneCommand, originOf } from "../../protocol/records/origin.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import { databaseOf, isLog, logsOf } from "../../file_kinds/sqlite_files.ts";
@@ -283,7 +290,7 @@ export function planUndelete(
 ): { readonly steps: readonly PlannedStep[]; readonly skipped: readonly string[] } {
   const { wanted = [], skipped = [] } = Object.groupBy(
     files,
-    ({ record, onlyByName }) => onlyByName && record.name.normalize() !== place.normalize() ? "skipped" : "wanted",
+    ({ record, onlyByName }) => onlyByName && toName(record.name) !== toName(place) ? "skipped" : "wanted",
   );
   return {
     steps: wanted.flatMap(({ record }) => stepTo(record, undefined) ?? []),

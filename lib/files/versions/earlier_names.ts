@@ -5,6 +5,7 @@
  * names. Other files that had those names before or afterwards are no part of it.
  */
 import { movedFrom, movedTo } from "../../protocol/records/move.ts";
+import { toName } from "../../protocol/records/name.ts";
 import { isOneCommand } from "../../protocol/records/origin.ts";
 import { exists, type FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -60,7 +61,7 @@ function pastOf(files: readonly NamedFile[]): readonly FileRecord[] {
 
 /** The versions that a file has under other names, the newest first. */
 export function earlierVersions(past: Pick<Past, "versions">, name: string): readonly FileRecord[] {
-  const versions = findStays(past, name).flatMap((stay) => stay.name === name.normalize() ? [] : stay.versions);
+  const versions = findStays(past, name).flatMap((stay) => stay.name === toName(name) ? [] : stay.versions);
   return [...new Map(versions.map((record) => [record.stamp + record.name, record])).values()].sort(compareStamps);
 }
 

@@ -1,6 +1,7 @@
 /** The steps of a restore for files that were moved since. */
 import { extname } from "node:path/posix";
 import { movedFrom } from "../../protocol/records/move.ts";
+import { toName } from "../../protocol/records/name.ts";
 import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Past } from "../past.ts";
@@ -19,7 +20,7 @@ export function stepUnder(
 ): PlannedStep | undefined {
   const records = past.versions(name);
   const [now] = records;
-  if (version === undefined || version.name.normalize() === name.normalize()) return stepTo(version, now);
+  if (version === undefined || toName(version.name) === toName(name)) return stepTo(version, now);
   // A move to another ending may have changed the type.
   const { contentType } = extname(name) === extname(version.name) ? version : records.find(movedFrom) ?? version;
   const to = { ...version, contentType, more: factsToRestore(version, { stamp: version.stamp, name: version.name }) };

@@ -1,6 +1,6 @@
 /** Answers the requests about the older versions of one file: to read one, to restore one, and to purge all. */
 import { factOf, type Facts, withFacts } from "../../protocol/records/facts.ts";
-import { isLongerThan } from "../../protocol/records/name.ts";
+import { isLongerThan, toName } from "../../protocol/records/name.ts";
 import type { FileAnswer, HistoryRequest } from "../../protocol/requests.ts";
 import { describeFile, type FileRecord, nameBytesMax, purgedFolder } from "../../ring/file_record.ts";
 import { type Stamp, stampMillis } from "../../ring/stamp.ts";
@@ -129,7 +129,7 @@ export async function markPurged(
   const deployed = spansForMark(backend.past.versions(item), { mark, before, isByName });
   const more = withFacts(undefined, { purgesBefore: before, keepsContent, deployed });
   let answer: FileAnswer = { type: "PUT", item, status: 200 };
-  for (const form of nameForms(item)) {
+  for (const form of new Set([toName(item), ...backend.past.versions(item).map(({ name }) => name)])) {
     ({ answer } = await backend.request({ ...await receiveBytes(backend, purgedFolder + form), more }));
     if (answer.status >= 400) break;
   }

@@ -3,7 +3,7 @@
  * `list_gallery.ts` chooses its look, `list_rows.ts` renders it, and `list_keys.ts` and `list_focus.ts` move through
  * it.
  */
-import { folderAbove } from "../../protocol/records/name.ts";
+import { folderAbove, toName, withoutAccents } from "../../protocol/records/name.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import type { Actions } from "../controls/actions.ts";
 import { announce } from "../controls/announcer.ts";
@@ -389,20 +389,16 @@ export class FileList {
  * the names that contain it, and the rest. Keeps the order within each group.
  */
 function bestFirst<Found extends Named>(results: readonly Found[], query: string): Found[] {
-  const typed = query.normalize().replace(/^\/|\/$/g, "");
-  const [wanted, parts] = [plain(typed), typed.split("/").length];
+  const typed = toName(query).replace(/^\/|\/$/g, "");
+  const [wanted, parts] = [withoutAccents(typed), typed.split("/").length];
   const ranks = results.map((found) => {
     // A query with slashes is compared with as many parts of the path.
     const exact = found.name.replace(/\/$/, "").split("/").slice(-parts).join("/");
-    const name = plain(exact);
+    const name = withoutAccents(exact);
     const tests = [exact === typed, name === wanted, withoutEnding(name) === wanted, name.includes(wanted), true];
     return { found, rank: tests.indexOf(true) };
   });
   return ranks.sort((a, b) => a.rank - b.rank).map(({ found }) => found);
-}
-
-function plain(text: string): string {
-  return text.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase();
 }
 
 /**

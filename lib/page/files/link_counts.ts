@@ -1,5 +1,6 @@
 /** How many links open each folder and file. Only the owner may ask. */
 import type { Share } from "../../protocol/http_replies.ts";
+import { toName } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
 import { readJson } from "../read_json.ts";
 
@@ -8,7 +9,7 @@ const askMs = { min: 5000, max: 60 * 60_000 };
 
 /** The folder or the file of a link. */
 export function placeOf({ read, write, add = [], files = [] }: Share): string {
-  return [...read, ...write, ...add, ...files][0]?.normalize() ?? "";
+  return [...read, ...write, ...add, ...files][0] ?? "";
 }
 
 export class LinkCounts {
@@ -39,15 +40,13 @@ export class LinkCounts {
 
   /** For example `3 links`; empty if there is none. With `isOpenFolder`, those of the folders around it count, too. */
   describe(name: string, { isOpenFolder = false } = {}): string {
-    const { length } = this.#links.filter((link) =>
-      isOpenFolder ? opens(link, name) : placeOf(link) === name.normalize()
-    );
+    const { length } = this.#links.filter((link) => isOpenFolder ? opens(link, name) : placeOf(link) === toName(name));
     return length === 0 ? "" : countText(length, "link");
   }
 }
 
 /** Whether a link is for this file or folder, or for a folder around it. */
 function opens(link: Share, name: string): boolean {
-  const [place, own] = [placeOf(link), name.normalize()];
+  const [place, own] = [placeOf(link), toName(name)];
   return place === own || (/(^|\/)$/.test(place) && own.startsWith(place));
 }

@@ -1,6 +1,6 @@
 /** The dialog in which a folder or a file is shared by links, and a folder is made private or public. */
 import type { Share, SharedPlace } from "../../protocol/http_replies.ts";
-import { topOf } from "../../protocol/records/name.ts";
+import { toName, topOf } from "../../protocol/records/name.ts";
 import { sizeText } from "../../runtime/counts.ts";
 import { home } from "../addresses.ts";
 import { call, serverTime, takeLinkNews } from "../command.ts";
@@ -189,11 +189,11 @@ export async function openSharing(
     facts = { ...found, bytes };
     access.show(facts);
     show(facts);
-    const isOther = (share: Share) => Number(placeOf(share) !== place.normalize());
+    const isOther = (share: Share) => Number(placeOf(share) !== toName(place));
     list.replaceChildren(
       ...[...shares.toSorted((a, b) => isOther(a) - isOther(b)), ...expired, ...ended].flatMap((share) => {
         const hasEnded = ended.includes(share);
-        const rights = describeRights(share, { place: place.normalize(), hasEnded });
+        const rights = describeRights(share, { place: toName(place), hasEnded });
         return rights === undefined ? [] : [shareItem(share, { rights, hasEnded, place, act })];
       }),
     );
@@ -363,7 +363,7 @@ function describeRights(share: Share, { place, hasEnded }: { place: string; hasE
   const contains: (outer: string, inner: string) => boolean = (outer, inner) =>
     isFile(outer) ? outer === inner : inner.startsWith(outer);
   const rights: { verb: string; name: string }[] = verbs.flatMap(([field, verb]) =>
-    (share[field] ?? []).map((name) => ({ verb, name: name.normalize() }))
+    (share[field] ?? []).map((name) => ({ verb, name }))
   );
   const isNear = rights.some(({ name }) => contains(name, place) || contains(place, name));
   if (!isNear && !(hasEnded && canOpen(share, place))) return undefined;

@@ -5,7 +5,7 @@
  * failed, are resumable uploads (`resumable_upload.ts`): these wait when the line breaks.
  */
 import type { OwnStatus, Replies } from "../../protocol/http_replies.ts";
-import { encodeReference, isFolderName } from "../../protocol/records/name.ts";
+import { encodeReference, isFolderName, toName } from "../../protocol/records/name.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { fileUrl, home, isOutsideSite, ringUrl } from "../addresses.ts";
@@ -162,9 +162,9 @@ export class Uploads {
     } else for (const folder of folders) this.#emptyFolders.push(folder);
     for (const { name: given, file, pathInLink: path } of files) {
       // The ring takes the two encodings of an accent for one name.
-      const name = (isAdder(status) ? lastPart(given) : given).normalize();
+      const name = toName(isAdder(status) ? lastPart(given) : given);
       this.#names.set(name, (this.#names.get(name) ?? 0) + 1);
-      const pathInLink = path && (isAdder(status) ? name : path.normalize());
+      const pathInLink = path && (isAdder(status) ? name : toName(path));
       this.#waiting.push({ name, file, pathInLink, choice, isAlone: file.size > smallBytesMax });
     }
     for (const job of this.#waiting) job.isAlone ||= this.#ifTaken(job) === "keep";

@@ -9,24 +9,24 @@ import { randomBytes } from "node:crypto";
 import { isStamp, type Stamp } from "../../ring/stamp.ts";
 import type { GpsRemoval } from "../photo_replies.ts";
 import { factOf } from "../records/facts.ts";
-import { nameError } from "../records/name.ts";
+import { type Name, nameError, toName } from "../records/name.ts";
 import { parseFields } from "../wire/frame.ts";
 import { Secret } from "../wire/secret.ts";
 import { internalNames } from "./names.ts";
 
 /** A key, and the folders that it gives access to. */
-export interface AccessKey {
+export interface AccessKey<Path extends string = string> {
   readonly name: string;
   /** The folders that it may read and write: each with a slash at its end, or empty for all files. */
-  readonly write: readonly string[];
+  readonly write: readonly Path[];
   /** The folders that it may only read. */
-  readonly read: readonly string[];
+  readonly read: readonly Path[];
   /** The folders to which it may add files. It sees what is in them only if they are in `read`, too. */
-  readonly add?: readonly string[];
+  readonly add?: readonly Path[];
   /** The most bytes that the folder in `add` or `write` may have after a write; absent for the default. */
   readonly bytes?: number;
   /** Single files that it may read. */
-  readonly files?: readonly string[];
+  readonly files?: readonly Path[];
   /** When it stops working, in milliseconds since 1970; absent if it works until it is removed. */
   readonly until?: number;
   /**
@@ -93,9 +93,9 @@ export function keyNameError(name: string): string | undefined {
 }
 
 /** Makes a key, and the content of its file. */
-export function createKey(
-  rights: Omit<AccessKey, "nonce">,
-): { readonly key: AccessKey; readonly body: Uint8Array<ArrayBuffer> } {
+export function createKey<Path extends string>(
+  rights: Omit<AccessKey<Path>, "nonce">,
+): { readonly key: AccessKey<Path>; readonly body: Uint8Array<ArrayBuffer> } {
   const key = { ...rights, nonce: randomBytes(32).toString("hex") };
   return { key, body: new TextEncoder().encode(encodeKey(key)) };
 }
@@ -103,20 +103,19 @@ export function createKey(
 /** The stamp from which a key sees the past of a file, or of a whole folder. `made` is the stamp of the key's file. */
 export function pastFromOf(
   { pastFrom = {} }: Pick<AccessKey, "pastFrom">,
-  { name, made }: { readonly name: string; readonly made: Stamp },
+  { name, made }: { readonly name: Name; readonly made: Stamp },
 ): Stamp {
-  const normal = name.normalize();
   return Object.entries(pastFrom)
-    .reduce((first, [folder, stamp]) => stamp < first && normal.startsWith(folder) ? stamp : first, made);
+    .reduce((first, [folder, stamp]) => stamp < first && name.startsWith(folder) ? stamp : first, made);
 }
 
 /** The `pastFrom` of a key that may `write` these folders, and replaces a `former` one with the stamp `made`. */
 export function keptPastOf(
-  write: readonly string[],
-  { former, made }: { readonly former: AccessKey; readonly made: Stamp },
+  write: readonly Name[],
+  { former, made }: { readonly former: AccessKey<Name>; readonly made: Stamp },
 ): Readonly<Record<string, Stamp>> {
-  const isIn = (folders: readonly string[], name: string) => folders.some((one) => name.startsWith(one.normalize()));
-  const kept = [...write, ...former.write, ...Object.keys(former.pastFrom ?? {})].map((folder) => folder.normalize())
+  const isIn = (folders: readonly string[], name: string) => folders.some((one) => name.startsWith(one));
+  const kept = [...write, ...former.write, ...Object.keys(former.pastFrom ?? {}).map(toName)]
     .filter((folder) => isIn(write, folder) && isIn(former.write, folder));
   return Object.fromEntries(kept.map((name) => [name, pastFromOf(former, { name, made })]));
 }
@@ -127,10 +126,10 @@ export function placeOfLink({ read, write, add = [], files = [] }: Omit<AccessKe
 }
 
 /** The key of a link with the place that the link opens now, if that is known. */
-export function atPlace(key: AccessKey, place: string | undefined): AccessKey {
-  if (place === undefined || place === placeOfLink(key).normalize()) return key;
+export function atPlace(key: AccessKey<Name>, place: string | undefined): AccessKey<Name> {
+  if (place === undefined || place === placeOfLink(key)) return key;
   const { read, write, add, files } = key;
-  const moved = (places: readonly string[]) => places.slice(0, 1).map(() => place);
+  const moved = (places: readonly string[]) => places.slice(0, 1).map(() => toName(place));
   return {
     ...key,
     read: moved(read),
@@ -173,7 +172,7 @@ export function decodeKey(
   name: string,
   text: string,
   record: { readonly more?: string | undefined } = {},
-): AccessKey | undefined {
+): AccessKey<Name> | undefined {
   if (keyNameError(name) !== undefined) return undefined;
   const fields = parseFields(text);
   const { version, write, read, nonce, add, until, bytes, files, met, pastFrom, label, from } = fields;
@@ -184,8 +183,8 @@ export function decodeKey(
   const isLink = fields.isLink ?? (version !== 1 || factOf(record, "what") !== undefined);
   const key = {
     name,
-    write,
-    read,
+    write: write.map(toName),
+    read: read.map(toName),
     nonce,
     ...(isLink !== false && { isLink: true as const }),
     ...(typeof met === "string" && isStamp(met) && { met }),
@@ -202,10 +201,10 @@ export function decodeKey(
   return isValid
     ? {
       ...key,
-      ...(add !== undefined && { add }),
+      ...(add !== undefined && { add: add.map(toName) }),
       ...(typeof until === "number" && { until }),
       ...(typeof bytes === "number" && { bytes }),
-      ...(files !== undefined && { files }),
+      ...(files !== undefined && { files: files.map(toName) }),
       ...(fields.hidesPlaces === true && { hidesPlaces: true }),
       ...(fields.sendsOthers === true && { sendsOthers: true }),
     }

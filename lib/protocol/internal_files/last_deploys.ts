@@ -1,7 +1,7 @@
 /** The format of the file that has the last deploy of each folder. */
 import { nameBytesMax } from "../../ring/file_record.ts";
 import { ignoring } from "../../runtime/errors.ts";
-import { emptyOr, listOf, objectOf, oneOf, readStamp, textUpTo } from "../field.ts";
+import { asName, emptyOr, listOf, objectOf, oneOf, readStamp, textUpTo } from "../field.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 
 /** How many folders the file has at most. */
@@ -9,7 +9,7 @@ export const foldersMax = 200;
 
 /** The last deploy of a folder. `since` is the stamp of the file that the deploy has replaced. */
 export type LastDeploy = ReturnType<typeof readDeploy>;
-const readDeploy = objectOf({ folder: textUpTo(nameBytesMax), since: emptyOr(readStamp) });
+const readDeploy = objectOf({ folder: asName(textUpTo(nameBytesMax)), since: emptyOr(readStamp) });
 
 const readDeploys = objectOf({ version: oneOf([1]), deploys: listOf(readDeploy, foldersMax) });
 

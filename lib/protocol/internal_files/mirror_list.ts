@@ -13,6 +13,7 @@
 import { isLive, type Member } from "../../ring/membership/member.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import {
+  asName,
   listOf,
   objectOf,
   oneOf,
@@ -169,7 +170,7 @@ export type ListedMirror = ReturnType<typeof readMirror>;
 const readMirror = objectOf({
   ...source,
   /** The folder of the ring: empty for all files, or with a slash at its end. */
-  folder: readText,
+  folder: asName(readText),
   state: oneOf([...states, "away"]),
   ...reported,
   /** When a server has last noted that it runs, in milliseconds since 1970. */

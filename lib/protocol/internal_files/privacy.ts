@@ -18,7 +18,7 @@
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import { stampLast } from "../../ring/stamp.ts";
 import { type Acl, factOf, withFacts } from "../records/facts.ts";
-import { isWithin, quoteText } from "../records/name.ts";
+import { isWithin, quoteText, toName } from "../records/name.ts";
 import type { ListedFile, Privacy } from "../requests.ts";
 import { internalNames } from "./names.ts";
 
@@ -37,7 +37,7 @@ export const publishedMax = 200;
 
 /** The name of the publication of a file, or of a folder, whose name ends with a slash. */
 export function publicationOf(place: string): string {
-  const name = place.normalize();
+  const name = toName(place);
   return name.endsWith("/") ? publishedFolders + name.slice(0, -1) : publishedFiles + name;
 }
 
@@ -49,7 +49,7 @@ export function publishedPlaceOf(name: string): string | undefined {
 
 /** The name of the record that makes a folder the ring's site. */
 export function siteNameOf(folder: string): string {
-  return siteFolders + folder.normalize().slice(0, -1);
+  return siteFolders + toName(folder).slice(0, -1);
 }
 
 /** The folder that a record makes the ring's site; `undefined` for other names. */
@@ -107,13 +107,13 @@ export function privacyAfter(privacy: Privacy, lines: readonly ListedFile[]): Pr
  */
 export function isPublished({ isPrivate, published = [] }: Privacy, name: string): boolean {
   if (!isPrivate) return true;
-  const normal = name.normalize();
+  const normal = toName(name);
   return published.some((place) => place.endsWith("/") && normal.startsWith(place));
 }
 
 /** Whether a name is in a folder that a rename or an undo has published (`lib/server/access/publications.ts`). */
 export function isCarried({ carried }: Privacy, name: string): boolean {
-  return carried !== undefined && carried.some((folder) => name.normalize().startsWith(folder));
+  return carried !== undefined && carried.some((folder) => toName(name).startsWith(folder));
 }
 
 /**
@@ -129,7 +129,7 @@ export function isUnshown(privacy: Privacy, record: Pick<FileRecord, "name" | "d
  * like an exception in a private folder.
  */
 export function isPublishedAlone({ published = [] }: Privacy, name: string): boolean {
-  return published.includes(name.normalize());
+  return published.includes(toName(name));
 }
 
 /**
@@ -146,7 +146,7 @@ export function privacyLines(privacy: Privacy, place: string, acl: Acl): readonl
 
 /** The lines that end the publications of these places, and of all that is in them. */
 export function endingLines({ published = [] }: Privacy, closed: readonly string[]): readonly ListedFile[] {
-  const places = closed.map((place) => place.normalize());
+  const places = closed.map(toName);
   return published.filter((name) => places.some((place) => isWithin(name, place))).map((name) => ({
     name: publicationOf(name),
   }));

@@ -1,11 +1,56 @@
 /**
- * Names of files: which are valid, and which belong to the ring itself.
+ * Names of files: which are valid, which are the same, and which belong to the ring itself.
  *
  * A name is a key, never a path on a server's disk. But clients turn names into paths and URLs. So names are refused if
  * they could lead out of a folder (path traversal), or could not be seen in a terminal.
+ *
+ * The same text can have several spellings in Unicode: an é is one character, or an e and an accent. A Mac sends the
+ * second one, a typed link the first. Only this file converts between them, which a lint rule checks.
  */
 import { numberText } from "../../runtime/counts.ts";
 import { internalFolder, nameBytesMax } from "../../ring/file_record.ts";
+
+declare const composed: unique symbol;
+
+/** A path in the spelling that the ring stores and compares: composed (NFC; Unicode Standard Annex 15). */
+export type Name = string & { readonly [composed]: true };
+
+/** A file with its name. `spelled` is the path on its disk, in its bucket or in its upload, if that differs. */
+export interface Named {
+  readonly name: Name;
+  readonly spelled?: string;
+}
+
+/** The name for a path in any spelling. Call it where the path enters the program. */
+export function toName(path: string): Name {
+  return path.normalize() as Name;
+}
+
+/** Whether a path is spelled as the ring stores it. */
+export function isName(path: string): path is Name {
+  return toName(path) === path;
+}
+
+/** A file with its name composed. Returns the same object if the name is composed already. */
+export function withName<File extends { readonly name: string }>(file: File): File & Named {
+  const name = toName(file.name);
+  return name === file.name ? file as File & Named : { ...file, name, spelled: file.name };
+}
+
+/** The path of a file as it has entered. A bucket needs it: there, two spellings are two objects. */
+export function spelledName({ name, spelled }: { readonly name: string; readonly spelled?: string }): string {
+  return spelled ?? name;
+}
+
+/** The spelling that a Mac sends (NFD). */
+export function decomposed(path: string): string {
+  return path.normalize("NFD");
+}
+
+/** A text without accents and capitals, to find names that are mistyped. */
+export function withoutAccents(text: string): string {
+  return decomposed(text).replace(/\p{M}/gu, "").toLowerCase();
+}
 
 /** Control characters (C0, DEL and C1), which a terminal may interpret as commands. */
 const control = /\p{Cc}/u;
@@ -81,6 +126,13 @@ export function foldersAbove(name: string): string[] {
  */
 export function folderAbove(place: string): string {
   return place.slice(0, place.lastIndexOf("/", place.length - 2) + 1);
+}
+
+/** The rest of a path below a folder, which ends with a slash or is empty. The two may differ in their spelling. */
+export function pathBelow(path: string, folder: string): string {
+  return path.startsWith(folder)
+    ? path.slice(folder.length)
+    : path.split("/").slice(foldersOf(folder).length).join("/");
 }
 
 /** The top folder that a name is in, or is; empty for a file at the top. */

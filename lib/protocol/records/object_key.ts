@@ -21,6 +21,7 @@ import { Buffer } from "node:buffer";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { internalNames, placeOf, subjectOf } from "../internal_files/names.ts";
 import { factOf } from "./facts.ts";
+import { toName } from "./name.ts";
 
 const quote = "\u201b";
 const [slash, dot, backslash] = ["\uff0f", "\uff0e", "\uff3c"];
@@ -160,7 +161,7 @@ export function uploadedKeyOf(record: Pick<FileRecord, "name" | "more">): string
   const key = factOf(record, "key");
   if (key === undefined) return undefined;
   const { key: own } = splitName((placeOf(record.name) ?? "").replace(/\/$/, ""));
-  return nameOfKey(key).normalize() === own ? key : undefined;
+  return toName(nameOfKey(key)) === own ? key : undefined;
 }
 
 /** The object in a file. */

@@ -1,6 +1,7 @@
 /** The requests about the deploys of sites (`lib/server/backend/changes/deploy_records.ts`), and their answers. */
 import { nameBytesMax } from "../../ring/file_record.ts";
 import {
+  asName,
   listOf,
   type Message,
   objectOf,
@@ -23,7 +24,7 @@ export const listedDeploysMax = 100;
 
 const cursorLengthMax = 128;
 
-const readFolder = textUpTo(nameBytesMax);
+const readFolder = asName(textUpTo(nameBytesMax));
 
 export const deployRequests = {
   /** Lists the deploys and previews of the folders that begin with `prefix`, and that the client may write. */

@@ -10,6 +10,7 @@ import {
 import { membersMax } from "../../ring/membership/member.ts";
 import { listBytesMax, listedFilesMax, readReaders } from "../change_list.ts";
 import {
+  asName,
   emptyOr,
   listOf,
   type Message,
@@ -48,7 +49,7 @@ export const deployPlacesMax = 16;
 export type Deploy = ReturnType<typeof readDeploy>;
 const readDeploy = objectOf({
   /** Empty for all files, else with a slash at its end. */
-  folder: textUpTo(nameBytesMax),
+  folder: asName(textUpTo(nameBytesMax)),
 }, {
   /**
    * `deployed` in the STATUS from before the client has compared the folder. A later deploy of it refuses the change.

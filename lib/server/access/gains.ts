@@ -4,13 +4,13 @@ import { listKeys } from "../../files/access/links.ts";
 import { findProtection } from "../../files/access/listed_readers.ts";
 import { SiteRules } from "../../files/access/site_rules.ts";
 import { sourcesOf } from "../../files/access/write_intent.ts";
-import type { FileChange, Files } from "../../files/backend.ts";
+import type { Files, NamedChange } from "../../files/backend.ts";
 import type { KeyRights } from "../../files/key_rights.ts";
 import { earlierVersions } from "../../files/versions/earlier_names.ts";
 import type { Share } from "../../protocol/http_replies.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isHiddenFromGuests } from "../../file_kinds/secret_places.ts";
-import { foldersAbove, isInternalFile, isWithin } from "../../protocol/records/name.ts";
+import { foldersAbove, isInternalFile, isWithin, toName } from "../../protocol/records/name.ts";
 import { type Gain, gainedNamesMax, gainsMax } from "../../protocol/wire/judge_messages.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
@@ -41,7 +41,7 @@ type Reader = Share & Readonly<Record<"now" | "after" | "former", readonly strin
 
 /** The gains of a change. A client with a `key` gets them as one, and only for the files that it may write. */
 export async function findGains(
-  files: readonly FileChange[],
+  files: readonly NamedChange[],
   { backend, links, key }: { readonly backend: Files; readonly links: LinkEnds; readonly key: KeyRights | undefined },
 ): Promise<readonly Gain[]> {
   if (key?.isLink || !files.some((line) => line.moved || line.source || factOf(line, "restores"))) return [];
@@ -72,33 +72,33 @@ export async function findGains(
 
 /** The links that work or may come back, and the keys. One that reads all files gains none. */
 async function listReaders(
-  files: readonly FileChange[],
+  files: readonly NamedChange[],
   { backend, links }: { readonly backend: Files; readonly links: LinkEnds },
 ): Promise<readonly Reader[]> {
   const { shares = [], ended = [] } = await listKeys(backend, { isWhole: true }) ?? {};
   if (shares.length + ended.length === 0) return [];
   const foreseen = await links.foresee(files);
   return [...shares, ...ended].flatMap((share) => {
-    const own = [...share.read, ...share.write, ...share.files ?? []].map((place) => place.normalize());
+    const own = [...share.read, ...share.write, ...share.files ?? []];
     const now = share.lost === undefined ? own : [];
     const { after = now, former = [] } = foreseen.get(share.name) ?? {};
     return own.length === 0 || (own.includes("") && !share.isLink) ? [] : { ...share, now, after, former };
   });
 }
 
-async function findArrivals(files: readonly FileChange[], backend: Files): Promise<readonly Arrival[]> {
+async function findArrivals(files: readonly NamedChange[], backend: Files): Promise<readonly Arrival[]> {
   // The undo of a move restores a content under one name, and deletes it under another.
   const leaving = new Map<string, string[]>();
   await forEachInTurns(files, ({ name, sha256, moved }) => {
     const record = sha256 === undefined && !moved ? backend.look(name) : undefined;
-    if (record !== undefined && !record.deleted) leaving.getOrInsert(record.sha256, []).push(name.normalize());
+    if (record !== undefined && !record.deleted) leaving.getOrInsert(record.sha256, []).push(name);
   });
   const arrivals: Arrival[] = [];
   await forEachInTurns([...files.entries()], ([index, line]) => {
-    const [name, restores] = [line.name.normalize(), factOf(line, "restores")];
+    const [name, restores] = [line.name, factOf(line, "restores")];
     if (line.sha256 === undefined || isInternalFile(name)) return;
     if (restores === undefined) {
-      const sources = sourcesOf(files, index).map((source) => source.name.normalize());
+      const sources = sourcesOf(files, index).map((source) => toName(source.name));
       return void (sources.length > 0 && arrivals.push({ name, sources }));
     }
     const moved = restores.name === undefined ? [] : earlierVersions(backend.past, line.name);
@@ -115,7 +115,7 @@ async function findArrivals(files: readonly FileChange[], backend: Files): Promi
     arrivals.push({
       name,
       sources,
-      earlier: restores.name?.normalize(),
+      earlier: restores.name && toName(restores.name),
       endedAt: end && stampMillis(end.stamp),
       isRevert,
     });
@@ -137,7 +137,7 @@ function isNewFor(reader: Reader, arrival: Arrival): boolean {
   if (arrival.isRevert && shows(now, name)) return isBefore(reader, arrival);
   // Where a key may write, it has the files that were deleted since it was made.
   return isLink === true || sources.length > 0 || (arrival.endedAt ?? Infinity) <= reader.made ||
-    !shows(write.map((folder) => folder.normalize()), name);
+    !shows(write, name);
 }
 
 function gainOf([reader, files]: [Reader | undefined, ReadonlyMap<string, boolean>]): Gain {

@@ -28,7 +28,7 @@ export async function moveLateUploads(
   for (const source of files.filter(isInRing).filter(isLateUpload)) {
     const { name, stamp } = source;
     const { refused } = await backend.changeFiles([
-      { ...lineOfRecord(source), name: to + name.normalize().slice(from.length), replaces: "", source },
+      { ...lineOfRecord(source), name: to + name.slice(from.length), replaces: "", source },
       { name, replaces: stamp, moved: true, more: removalFacts(from) },
     ], { isWhole: true });
     for (const { error } of refused.values()) {

@@ -24,7 +24,7 @@ import { PublicationPast } from "../../files/access/publication_past.ts";
 import { isCovered, rulesAfter } from "../../files/access/readers.ts";
 import { privacyQuery } from "../../files/access/ring_privacy.ts";
 import { SiteRules } from "../../files/access/site_rules.ts";
-import type { Files } from "../../files/backend.ts";
+import type { Files, NamedChange } from "../../files/backend.ts";
 import { currentRequester } from "../../files/client_changes.ts";
 import { type ClientFile, isInRing } from "../../files/client_file.ts";
 import { searchedForms } from "../../files/file_request.ts";
@@ -46,7 +46,7 @@ import {
   publishedPlaceOf,
 } from "../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { foldersAbove, isHeadersFile, isWithin, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, isHeadersFile, isWithin, quoteText, toName, withName } from "../../protocol/records/name.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
@@ -86,7 +86,7 @@ export class Publications {
   }
 
   /** Whether a single write may begin or end a publication. It then has to be made as a change. */
-  concerns(line: ListedFile): boolean {
+  concerns(line: NamedChange): boolean {
     const backend = this.#backend;
     const { isPrivate, published = [] } = backend.privacy.now;
     if (!isPrivate || (line.sha256 !== undefined && undoneBy(line) === undefined)) return false;
@@ -97,7 +97,7 @@ export class Publications {
       .some((past) => past.wasBegunBy(undone) || past.wasEndedBy(undone));
   }
 
-  async plan(lines: readonly ListedFile[]): Promise<PlannedPublications> {
+  async plan(lines: readonly NamedChange[]): Promise<PlannedPublications> {
     const backend = this.#backend;
     const mayConcern = lines.some((line) => line.sha256 === undefined || factOf(line, "restores") !== undefined);
     if (mayConcern) await backend.privacy.learn();
@@ -195,11 +195,9 @@ class Plan {
     const files = moved.size === 0 ? undefined : await this.#list(folder);
     if (files === undefined) return undefined;
     const written = this.#namesWrittenAt(folder);
-    const along = files.filter((file) =>
-      moved.has(file.name.normalize()) || !(written.has(file.name.normalize()) || isLateUpload(file))
-    );
+    const along = files.filter((file) => moved.has(file.name) || !(written.has(file.name) || isLateUpload(file)));
     const contents = along.length > 0
-      ? along.map(({ name, sha256 }) => [name.normalize(), sha256] as const)
+      ? along.map(({ name, sha256 }) => [name, sha256] as const)
       : [...moved].map((name) => [name, emptySha256] as const);
     return moves.findTarget(folder, new Map(contents));
   }
@@ -212,9 +210,9 @@ class Plan {
     if (there === undefined || markers === undefined) return unlisted;
     const isUsed = there.length > 0 || markers.some((marker) => !marker.deleted || isClosing(marker));
     if (isUsed || (!past.hasEnded && await this.#hasKey(to))) return "that name was in use";
-    const moved = new Set(this.#linesAt.get(folder)?.flatMap(({ name, moved }) => moved ? name.normalize() : []));
-    const files = this.#lines.filter(({ name, sha256 }) => sha256 !== undefined && name.normalize().startsWith(to))
-      .map((line) => ({ line, from: folder + line.name.normalize().slice(to.length) }));
+    const moved = new Set(this.#linesAt.get(folder)?.flatMap(({ name, moved }) => moved ? name : []));
+    const files = this.#lines.filter(({ name, sha256 }) => sha256 !== undefined && name.startsWith(to))
+      .map((line) => ({ line, from: folder + line.name.slice(to.length) }));
     const other = files.find(({ from }) => !moved.has(from));
     return other ? `${quoteText(other.line.name)} comes from elsewhere` : await this.#publish({ past, files });
   }
@@ -222,7 +220,7 @@ class Plan {
   /** Whether a folder belongs to a key, whose user would not expect it to be public. */
   async #hasKey(folder: string): Promise<boolean> {
     const { shares = [] } = await listKeys(this.#backend, { isWhole: true }) ?? {};
-    return shares.some(({ read, write }) => [...read, ...write].some((place) => isWithin(place.normalize(), folder)));
+    return shares.some(({ read, write }) => [...read, ...write].some((place) => isWithin(place, folder)));
   }
 
   /** Publishes a folder again whose move or deletion the change takes back. */
@@ -268,7 +266,7 @@ class Plan {
     const { line, from } = files.find(({ from }) => from !== undefined) ?? {};
     if (line === undefined || from === undefined) return false;
     const later = this.#backend.privacy.now.carried?.find((other) =>
-      from.normalize() === other + line.name.normalize().slice(folder.length)
+      toName(from) === other + line.name.slice(folder.length)
     );
     if (later === undefined || this.#keeperOf(later) !== undefined) return false;
     if (this.added.some(({ name }) => name === publicationOf(later))) return true;
@@ -336,39 +334,39 @@ class Plan {
   }
 
   #namesWrittenAt(folder: string): ReadonlySet<string> {
-    return new Set(this.#linesAt.get(folder)?.map(({ name }) => name.normalize()));
+    return new Set(this.#linesAt.get(folder)?.map(({ name }) => name));
   }
 
   /** The files of a folder that the change leaves alone. */
   async #findStaying(folder: string): Promise<readonly ClientFile[] | undefined> {
     const written = this.#namesWrittenAt(folder);
-    return (await this.#list(folder))?.filter(({ name }) => !written.has(name.normalize()));
+    return (await this.#list(folder))?.filter(({ name }) => !written.has(name));
   }
 
   /** The markers of a folder and of those in it, with their tombstones. */
   async #listMarkers(folder: string): Promise<readonly ClientFile[] | undefined> {
     const markers = await this.#list(markerNameOf(folder), { tombstones: true });
-    return markers?.filter(({ name }) => placeOf(name.normalize())?.startsWith(folder));
+    return markers?.filter(({ name }) => placeOf(name)?.startsWith(folder));
   }
 
   /** The records with a prefix; `undefined` if no server with all files answers. */
   async #list(prefix: string, { tombstones = false } = {}): Promise<readonly ClientFile[] | undefined> {
     const listIn = (form: string) =>
       Array.fromAsync(walk(this.#backend, { prefix: form, tombstones, limit: pageRecordsMax }));
-    return (await unlessUnlisted(Promise.all(searchedForms(prefix).map(listIn))))?.flat();
+    return (await unlessUnlisted(Promise.all(searchedForms(prefix).map(listIn))))?.flat().map(withName);
   }
 }
 
 /** The folders that have the file of a line, or its marker. */
 function foldersOfLine({ name }: ListedFile): readonly string[] {
-  return foldersAbove(placeOf(name.normalize()) ?? "");
+  return foldersAbove(placeOf(name) ?? "");
 }
 
 /** Whether a line in a folder deletes something because the client removes that folder, or one above it. */
 function removes(line: ListedFile, folder: string): boolean {
   if (line.sha256 !== undefined || factOf(line, "restores") !== undefined) return false;
   const depth = factOf(line, "removes") ?? 0;
-  return (depth > 0 && depth <= depthOf(folder)) || line.name.normalize() === markerNameOf(folder);
+  return (depth > 0 && depth <= depthOf(folder)) || line.name === markerNameOf(folder);
 }
 
 /** The command that a line takes back. */

@@ -3,7 +3,7 @@ import { refuseHeaders } from "../../files/access/rule_files.ts";
 import type { ListQuery, NameOptions, ReceivedBody, Refusal } from "../../files/backend.ts";
 import { FileRefusedError, folderConflict, lookForms, type NewFile, requestForms } from "../../files/file_request.ts";
 import { endOf } from "../../files/walk.ts";
-import { isInternalFile } from "../../protocol/records/name.ts";
+import { isInternalFile, toName } from "../../protocol/records/name.ts";
 import type { ClientAnswer, ClientRequest } from "../../protocol/requests.ts";
 import type { Address } from "../../ring/address.ts";
 import { exists, type FileRecord, inlineBytesMax, internalFolder } from "../../ring/file_record.ts";
@@ -106,7 +106,7 @@ export class RingFiles implements ServedFolder {
   async #receiveUnlessStored(chunks: AsyncIterable<Uint8Array>, file: NewFile): Promise<ReceivedBody> {
     const { driver, transfers } = this.#options;
     const { name, size = 0, candidates = [], areKeys = false, freedBytes } = file;
-    const replaces = [name.normalize()];
+    const replaces = [toName(name)];
     // The free space may include the deleted content itself.
     const bytes = exists(this.look(name)) ? size : 2 * size;
     const fits = (store: Store) =>

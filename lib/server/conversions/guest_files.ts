@@ -46,7 +46,7 @@ async function* findUnmarked(
   const link = findLink(backend, by);
   if (link === undefined) return;
   for (const folder of [...link.write, ...link.add ?? []]) {
-    for await (const records of read(folder.normalize())) {
+    for await (const records of read(folder)) {
       yield records.filter((record) =>
         record.stamp > link.since && originOf(record).by === by && factOf(record, "guest") === undefined &&
         !isInternalFile(record.name)

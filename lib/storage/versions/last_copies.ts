@@ -12,7 +12,7 @@
 import { isClosing, markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { privateRingName, publicationOf } from "../../protocol/internal_files/privacy.ts";
 import { bringsBack, commandKindOf } from "../../protocol/records/command_kind.ts";
-import { foldersAbove } from "../../protocol/records/name.ts";
+import { foldersAbove, toName } from "../../protocol/records/name.ts";
 import { originOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -51,7 +51,7 @@ export function isExempt(name: string, { next, kept }: { next: Pick<FileRecord, 
 /** Whether a name is in a published folder, by the records of a store. */
 export function isPublishedIn(kept: Pick<Records, "look">, name: string): boolean {
   const has = (name: string) => kept.look(name)?.deleted !== true && kept.look(name) !== undefined;
-  const folders = foldersAbove(name.normalize());
+  const folders = foldersAbove(toName(name));
   return (!has(privateRingName) || folders.some((folder) => has(publicationOf(folder)))) &&
     !folders.some((folder) => isClosing(kept.look(markerNameOf(folder))));
 }

@@ -7,7 +7,7 @@ import type { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { rulePathOf } from "../../files/site/path_table.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
-import { foldersAbove, headersName, isHeadersFile, namesText } from "../../protocol/records/name.ts";
+import { foldersAbove, headersName, isHeadersFile, namesText, toName } from "../../protocol/records/name.ts";
 import { askSites } from "../places.ts";
 import { PasswordRules, type Pending } from "./password_rules.ts";
 
@@ -105,7 +105,7 @@ async function describeLock(
   }
   // `/b/*` also matches `b.html` and `b/` of the first site.
   const namesakes = await remote.ask((client) =>
-    Array.fromAsync(client.list(top + address), ({ name }) => name.normalize())
+    Array.fromAsync(client.list(top + address), ({ name }) => toName(name))
   );
   const isMeant = (name: string) => name.startsWith(folder) && before.files.get(name) !== "password";
   const opened = [...new Set([...known, ...namesakes])].filter((name) =>

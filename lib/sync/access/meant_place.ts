@@ -4,7 +4,7 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import { endOf } from "../../files/walk.ts";
-import { foldersAbove } from "../../protocol/records/name.ts";
+import { foldersAbove, withoutAccents } from "../../protocol/records/name.ts";
 
 /** How many files of one folder at the top of the ring are searched. */
 const searchedMax = 2000;
@@ -50,7 +50,7 @@ export async function sampleNames(client: RingClient): Promise<readonly string[]
 
 /** The parts of a name, without capitals, accents and spaces at their ends. */
 function partsOf(place: string): readonly string[] {
-  return place.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase().split("/").map((part) => part.trim()).filter((
+  return withoutAccents(place).split("/").map((part) => part.trim()).filter((
     part,
   ) => part !== "");
 }

@@ -10,7 +10,7 @@ import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
-import { folderAbove, foldersAbove, headersName, isHeadersFile } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, headersName, isHeadersFile, toName } from "../../protocol/records/name.ts";
 import type { Privacy } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { decodeText } from "../../runtime/text.ts";
@@ -70,7 +70,7 @@ export class PasswordRules {
     const texts = new Map(this.#texts);
     for (const { name, path } of pending.filter(({ name }) => isHeadersFile(name))) {
       const bytes = path === undefined ? undefined : readLocalFile(path);
-      texts.set(folderAbove(name.normalize()), bytes === undefined ? "" : decodeText(bytes));
+      texts.set(folderAbove(toName(name)), bytes === undefined ? "" : decodeText(bytes));
     }
     return new PasswordRules(this.#privacy, texts);
   }

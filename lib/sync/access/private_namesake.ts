@@ -6,7 +6,7 @@
 import { basename, resolve } from "node:path";
 import type { RingClient } from "../../client/client.ts";
 import { hasWeb } from "../../protocol/internal_files/visited_folder.ts";
-import { isInternalFile, nameError, quotePath } from "../../protocol/records/name.ts";
+import { isInternalFile, nameError, quotePath, toName } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { LocalError } from "../local_error.ts";
 import { findPrivateAbove } from "../public_places.ts";
@@ -27,7 +27,7 @@ export async function assertNoPrivateNamesake(
 ): Promise<void> {
   if (status.isPrivate || !hasWeb(status)) return;
   for (const folder of folders) {
-    const name = basename(resolve(folder)).normalize();
+    const name = toName(basename(resolve(folder)));
     if (nameError(name) !== undefined || isInternalFile(`${name}/`)) continue;
     if (await findPrivateAbove(client, `${name}/`) === undefined) continue;
     throw new LocalError(

@@ -15,6 +15,7 @@ import {
   isWithin,
   namesText,
   quoteText,
+  toName,
 } from "../../protocol/records/name.ts";
 import { isBuildChunk } from "../../file_kinds/hashed_name.ts";
 import type { Gain, ReachingKey, Visitors } from "../../protocol/requests.ts";
@@ -92,7 +93,7 @@ interface Asking {
 }
 
 async function addListed(remote: Remote, { readers, places }: Asking): Promise<void> {
-  const outermost = outermostOf(places.map((place) => place.normalize()));
+  const outermost = outermostOf(places.map(toName));
   if (outermost.length > 0) await remote.ask((client) => listPlaces(client, { readers, places: outermost }));
 }
 
@@ -103,7 +104,7 @@ async function listPlaces(client: RingClient, { readers, places }: Asking): Prom
   if (places.length <= placesMax) {
     await Promise.all(places.map(async (place) => {
       for await (const { name } of client.list(place, { readers })) {
-        if (!readers.isKnown || !isWithin(name.normalize(), place)) break;
+        if (!readers.isKnown || !isWithin(toName(name), place)) break;
       }
     }));
     return;
@@ -136,7 +137,7 @@ async function listUnlessOthers(client: RingClient, folder: string, { readers, p
   let others = 0;
   for await (const { name } of client.list(folder, { readers })) {
     if (!readers.isKnown) break;
-    if (!isWanted(name.normalize()) && ++others > othersPerPlace * places.length) return false;
+    if (!isWanted(toName(name)) && ++others > othersPerPlace * places.length) return false;
   }
   return true;
 }
@@ -221,7 +222,7 @@ export async function foreseeLocks(
 ): Promise<void> {
   const isFirst = !before.hasPasswords && before.places.values().some((visitors) => visitors === "password");
   if (!before.isKnown || (!isFirst && ruledFolders(pending).length === 0)) return;
-  const written = pending.filter(({ path }) => path !== undefined).map(({ name }) => name.normalize());
+  const written = pending.filter(({ path }) => path !== undefined).map(({ name }) => toName(name));
   for (const line of await describeLockedDomains(context, { before, written, pending })) context.warn(line);
 }
 
@@ -401,7 +402,7 @@ function keysText(all: readonly ReachingKey[]): string {
 
 /** Returns a test for names: whether one is at any of these places. */
 function testOf(places: readonly string[]): (name: string) => boolean {
-  const all = new Set(places.map((place) => place.normalize()));
+  const all = new Set<string>(places.map(toName));
   return (name) => all.size > 0 && ["", ...foldersAbove(name), name].some((one) => all.has(one));
 }
 

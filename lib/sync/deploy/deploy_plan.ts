@@ -3,8 +3,7 @@ import type { ReaderMap } from "../../client/reader_map.ts";
 import { isPage } from "../../files/change_order.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isWithin } from "../../protocol/records/name.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
-import { findMissing, isDrasticDeletion, planSync, type SyncPlan, type SyncSides } from "../plan.ts";
+import { findMissing, isDrasticDeletion, type NamedRecord, planSync, type SyncPlan, type SyncSides } from "../plan.ts";
 import { type Copy, isDeletion, isUpload } from "../send/step.ts";
 import { only } from "../shared_lists.ts";
 import type { Observed, WantedDeploy } from "./observe.ts";
@@ -21,7 +20,7 @@ export interface DeployPlan extends SyncPlan {
   /** The files that it has compared. */
   readonly sides: SyncSides;
   /** The files that stay although the local folder lacks them (`spared_files.ts`). */
-  readonly spared: readonly FileRecord[];
+  readonly spared: readonly NamedRecord[];
   /** The steps that note the deploy in the records of unchanged files. */
   readonly remembering: readonly Copy[];
   /**
@@ -62,9 +61,9 @@ export function planDeploy(seen: Observed, { prefix, to, deletesPrivate }: Wante
  * Returns a test for the files of the ring: whether everybody reads one although the private list names it. Such a file
  * is uploaded again, which closes it. One that was opened by its name stays open.
  */
-function exposedRule(before: ReaderMap, places: readonly string[]): (record: FileRecord) => boolean {
+function exposedRule(before: ReaderMap, places: readonly string[]): (record: NamedRecord) => boolean {
   return (record) =>
-    places.some((place) => isWithin(record.name.normalize(), place)) && before.isKnown &&
+    places.some((place) => isWithin(record.name, place)) && before.isKnown &&
     !before.isClosed(record.name) && factOf(record, "acl") === undefined;
 }
 

@@ -15,13 +15,13 @@ export async function findMisplacedRules(remote: Remote, files: readonly LocalFi
   const withRules = files.filter((file) => file.name.includes("/") && hasSiteRules(file));
   if (withRules.length === 0) return [];
   const { site, sites = [] } = await remote.status();
-  const tops = new Set([site, ...sites.map(({ folder }) => folder)].flatMap((top) => top?.normalize() ?? []));
-  const inner = withRules.map(({ name }) => name).filter((name) => !tops.has(folderAbove(name.normalize())));
+  const tops = new Set([site, ...sites.map(({ folder }) => folder)].flatMap((top) => top ?? []));
+  const inner = withRules.map(({ name }) => name).filter((name) => !tops.has(folderAbove(name)));
   const shown = inner.length === 0 ? [] : await remote.ask((client) => findPublic(client, inner));
   if (shown.length === 0) return [];
   for (const { folder } of await askSites(remote)) tops.add(folder);
   return withRules.filter(({ name }) => shown.includes(name)).flatMap(({ name, path }) => {
-    const folder = folderAbove(name.normalize());
+    const folder = folderAbove(name);
     const around = [...tops].filter((top) => folder.startsWith(top)).sort().at(-1);
     // The address of a site folder also shows the other published folders.
     const top = around ?? site;

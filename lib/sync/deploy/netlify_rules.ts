@@ -11,7 +11,7 @@ import { isContent } from "../../files/site/documents.ts";
 import { readLines, withoutSlash } from "../../files/site/path_table.ts";
 import { redirectsName } from "../../files/site/redirects.ts";
 import { addressesOf, SiteHeaders } from "../../files/site/site_headers.ts";
-import { headersName, isWithin, namesText, quotePath } from "../../protocol/records/name.ts";
+import { headersName, isWithin, type Named, namesText, quotePath, toName } from "../../protocol/records/name.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
 import { countText } from "../../runtime/counts.ts";
 import { ignoring } from "../../runtime/errors.ts";
@@ -32,7 +32,7 @@ interface FolderUpload extends Pick<WantedDeploy, "folder" | "prefix"> {
   readonly files: readonly LocalFile[];
   /** The places that it makes private, and the files that it deletes. */
   readonly places: readonly string[];
-  readonly deleted?: readonly { readonly name: string }[];
+  readonly deleted?: readonly Named[];
   /** The readers of the ring's files, if the command has listed them. */
   readonly before?: ReaderMap;
 }
@@ -110,18 +110,18 @@ function namesUnderPasswords(
   if (patterns.length === 0) return [];
   return files.filter(({ name }) => {
     if (!name.startsWith(prefix)) return false;
-    const local = join(folder, name.slice(prefix.length));
-    const addresses = addressesOf(`/${relative(root, local).replaceAll(sep, "/").normalize()}`);
-    return isContent(name) && isInside(local, root) &&
+    const [local, top] = [join(toName(folder), name.slice(prefix.length)), toName(root)];
+    const addresses = addressesOf(`/${relative(top, local).replaceAll(sep, "/")}`);
+    return isContent(name) && isInside(local, top) &&
       patterns.some((pattern) => addresses.some((address) => pattern.test(address)));
-  }).map(({ name }) => name.normalize());
+  }).map(({ name }) => name);
 }
 
 /** The addresses that a rule matches. Netlify allows more than `PathTable`: a host, several `*`, and any case. */
 function patternOf(rule: string): RegExp {
   const encoded = rule.trim().replace(/^(?:https?:\/\/[^/]*)?\/?/i, "/");
   const path = ignoring([URIError], () => decodeURI(encoded)) ?? encoded;
-  const parts = withoutSlash(path.normalize()).split(/(\/\*$|\*|(?<=\/):\w+)/).map((part, index) =>
+  const parts = withoutSlash(toName(path)).split(/(\/\*$|\*|(?<=\/):\w+)/).map((part, index) =>
     index % 2 === 0 ? RegExp.escape(part) : part === "/*" ? "(?:/.*)?" : part === "*" ? ".*" : "[^/]+"
   );
   return new RegExp(`^${parts.join("")}/?$`, "isu");
@@ -142,7 +142,7 @@ async function assertProtected(
   const shown = await remote.ask((client) => findPublic(client, lacking));
   const pending = [...deleted.map(({ name }) => ({ name })), ...files];
   const stored = await PasswordRules.download(remote, shown);
-  const prefix = upload.prefix.normalize();
+  const { prefix } = upload;
   // A key cannot download the `_headers` above its folder, but the server has told it who reads there.
   if (before.places.get(prefix) === "password" && stored.passwordOf(prefix) === undefined) return;
   const rules = stored.after(pending);

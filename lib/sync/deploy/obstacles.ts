@@ -3,7 +3,7 @@ import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { hasWeb } from "../../protocol/internal_files/visited_folder.ts";
 import { basename } from "node:path";
 import type { Remote } from "../../client/remote.ts";
-import { isHeadersFile, isWithin, namesText, printable } from "../../protocol/records/name.ts";
+import { isHeadersFile, isWithin, namesText, printable, toName } from "../../protocol/records/name.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { hasRules, type LocalFiles, type NamedFailure } from "../folder/local_files.ts";
 import { repairAdvice } from "../local_error.ts";
@@ -36,7 +36,7 @@ export function describeObstacles(
 
 /** A line of `.ringignore` for a path. `?` stands for each character that has a meaning there, or cannot be typed. */
 function lineFor(path: string): string {
-  return `/${printable(path.normalize().replace(/[\\*[\]\ufffd\p{Cc}\p{Cf}]| $/gu, "?"))}`;
+  return `/${printable(toName(path).replace(/[\\*[\]\ufffd\p{Cc}\p{Cf}]| $/gu, "?"))}`;
 }
 
 /**
@@ -51,9 +51,9 @@ export async function findUnreadableHeaders(
   const named = found.wrong.map((failure) => ({ ...failure, name: prefix + basename(failure.path) }));
   const result: NamedFailure[] = [];
   for (const file of [...found.unreadable, ...named].filter(({ name }) => isHeadersFile(name))) {
-    const folder = file.name.slice(0, file.name.lastIndexOf("/") + 1);
+    const folder = toName(file.name.slice(0, file.name.lastIndexOf("/") + 1));
     const ruled = found.files.filter(({ name }) =>
-      name.startsWith(folder) && !found.places.some((place) => isWithin(name.normalize(), place))
+      name.startsWith(folder) && !found.places.some((place) => isWithin(name, place))
     );
     const isVisited = ruled.length > 0 && await remote.ask(async (client) => {
       const status = await client.status();

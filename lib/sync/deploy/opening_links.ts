@@ -12,28 +12,30 @@ import {
   headersName,
   isHeadersFile,
   isWithin,
+  type Name,
   namesText,
   quotePath,
+  toName,
 } from "../../protocol/records/name.ts";
 import type { Visitors } from "../../protocol/requests.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
 import { PasswordRules } from "../access/password_rules.ts";
 import { type FollowedLink, realNameOf } from "../folder/folder_links.ts";
 import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
 import { privateListName } from "../folder/private_list.ts";
 import { LocalError } from "../local_error.ts";
+import type { NamedRecord } from "../plan.ts";
 import type { Obstacle } from "./obstacles.ts";
 import { isDeclaredOpen } from "./password_gaps.ts";
 
 /** The facts about a deploy that decide who reads its files. */
 interface Deployed {
-  readonly prefix: string;
+  readonly prefix: Name;
   readonly found: Pick<LocalFiles, "linked" | "places">;
   readonly files: readonly LocalFile[];
-  readonly listed: readonly FileRecord[];
+  readonly listed: readonly NamedRecord[];
   readonly before: ReaderMap;
   /** Finds the files of the ring that the deploy deletes. */
-  readonly findDeleted: () => readonly FileRecord[];
+  readonly findDeleted: () => readonly NamedRecord[];
 }
 
 /** A file behind a link, with its normalized names. */
@@ -50,12 +52,12 @@ const ranks: Readonly<Record<Visitors, number>> = { everybody: 0, password: 1, n
 export async function findOpeningLinks(remote: Remote, deployed: Deployed): Promise<readonly Obstacle[]> {
   const { prefix, found: { linked, places }, files, listed, before, findDeleted } = deployed;
   const isListed = (name: string) => places.some((place) => isWithin(name, place));
-  const candidates = files.flatMap(({ name }): LinkedFile | [] => {
-    const link = linked?.get(name);
-    return link === undefined ? [] : { name: name.normalize(), real: realNameOf(name, link).normalize(), link };
+  const candidates = files.flatMap(({ name, spelled = name }): LinkedFile | [] => {
+    const link = linked?.get(spelled);
+    return link === undefined ? [] : { name, real: toName(realNameOf(spelled, link)), link };
   }).filter(({ name }) => isContent(name) && !isListed(name));
   if (candidates.length === 0) return [];
-  const headers = [prefix, ...listed.map(({ name }) => name).filter(isHeadersFile)].map((name) => name.normalize());
+  const headers = [prefix, ...listed.map(({ name }) => name).filter(isHeadersFile)];
   const old = await PasswordRules.download(remote, headers);
   const rules = old.after([...findDeleted().map(({ name }) => ({ name })), ...files]);
   // The rules do not show that a folder is private, nor the passwords in a `_headers` that a key may not read.
@@ -70,7 +72,7 @@ export async function findOpeningLinks(remote: Remote, deployed: Deployed): Prom
     const isClosed = closed.has(file) && ranks[realReaders(real)] > Math.max(ranks[linkReaders(name)], rankOf(is));
     if (isClosed && realReaders(real) === "nobody") return "privacy";
     const isKept = !isClosed && (should === undefined || isCovered({ users: usersOf(should), place: name }, is));
-    return isKept || (is === undefined && isDeclaredOpen(name, { rules, within: link.name.normalize() }))
+    return isKept || (is === undefined && isDeclaredOpen(name, { rules, within: toName(link.name) }))
       ? undefined
       : "password";
   };

@@ -5,19 +5,19 @@
 import type { ReaderMap } from "../../client/reader_map.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { otherHostNames } from "../../file_kinds/excluded_names.ts";
-import { isWithin, namesText } from "../../protocol/records/name.ts";
+import { isWithin, type Name, type Named, namesText, toName } from "../../protocol/records/name.ts";
 import type { Privacy } from "../../protocol/requests.ts";
 import type { LocalFiles } from "../folder/local_files.ts";
 import type { Selection } from "../folder/selection.ts";
 import { shellWord } from "../words.ts";
 
-interface Named {
+interface Found {
   readonly name: string;
 }
 
 /** The facts about a deploy that decide whether it would publish such files. */
 interface Deployed {
-  readonly prefix: string;
+  readonly prefix: Name;
   readonly status: Privacy;
   readonly before: ReaderMap;
   readonly found: LocalFiles;
@@ -30,7 +30,7 @@ export function withoutOtherHosts(deployed: Deployed): LocalFiles {
   const { unreadable, unusable = [] } = found;
   const places = placesAmong([...found.files, ...found.excluded, ...unreadable, ...unusable], deployed);
   if (places.length === 0) return found;
-  const stays = (file: Named) => placeOf(file, deployed) === undefined;
+  const stays = (file: Found) => placeOf(file, deployed) === undefined;
   const unwanted = new Set([...unreadable, ...unusable].filter((file) => !stays(file)).map(({ path }) => path));
   return {
     ...found,
@@ -48,7 +48,7 @@ export function findPublishedOfOtherHosts(
   deleted: readonly Named[],
 ): readonly string[] {
   const gone = new Set(deleted.map(({ name }) => name));
-  const isShown = ({ name }: Named) => !gone.has(name) && deployed.before.files.get(name.normalize()) !== "nobody";
+  const isShown = ({ name }: Named) => !gone.has(name) && deployed.before.files.get(name) !== "nobody";
   const places = placesAmong(deployed.listed.filter(isShown), deployed);
   if (places.length === 0) return [];
   return [
@@ -59,18 +59,17 @@ export function findPublishedOfOtherHosts(
   ];
 }
 
-function placesAmong(files: readonly Named[], deployed: Deployed): readonly string[] {
+function placesAmong(files: readonly Found[], deployed: Deployed): readonly string[] {
   return [...new Set(files.flatMap((file) => placeOf(file, deployed) ?? []))];
 }
 
 /** The file or folder of another host that has this file; `undefined` if the file is private, or the user wants it. */
-function placeOf({ name }: Named, { prefix, status, before, found, selection }: Deployed): string | undefined {
-  const top = otherHostNames.find((top) =>
-    name.includes(top) && `${name}/`.normalize().startsWith(`${prefix}${top}/`.normalize())
-  );
+function placeOf(file: Found, { prefix, status, before, found, selection }: Deployed): string | undefined {
+  const name = toName(file.name);
+  const top = otherHostNames.find((top) => name.includes(top) && `${name}/`.startsWith(`${prefix}${top}/`));
   if (top === undefined) return undefined;
-  const place = name.normalize() === (prefix + top).normalize() ? name : `${prefix}${top}/`;
-  const isPrivate = !isPublished(status, prefix) || before.places.get(prefix.normalize()) === "nobody" ||
-    found.places.some((closed) => isWithin(name.normalize(), closed));
+  const place = name === prefix + top ? name : `${prefix}${top}/`;
+  const isPrivate = !isPublished(status, prefix) || before.places.get(prefix) === "nobody" ||
+    found.places.some((closed) => isWithin(name, closed));
   return isPrivate || [place, name].some((one) => selection.isWantedAs(one, top)) ? undefined : place;
 }

@@ -10,6 +10,7 @@ import { localAddressOf } from "../../ring/address.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { isLive } from "../../ring/membership/member.ts";
 import type { LocalFile } from "../folder/local_files.ts";
+import type { NamedRecord } from "../plan.ts";
 import type { Report } from "../report.ts";
 
 /** How long to wait for a connection to another server, in milliseconds. */
@@ -19,7 +20,7 @@ const connectMs = 3000;
 interface SyncedFolder {
   readonly files: readonly Pick<LocalFile, "name">[];
   /** The files of the ring. */
-  readonly listed: readonly FileRecord[];
+  readonly listed: readonly NamedRecord[];
   /** Whether a file stays in the ring although the folder does not have it. */
   readonly isKept: (name: string) => boolean;
   readonly prefix: string;
@@ -33,8 +34,8 @@ interface SyncedFolder {
 export async function withoutOtherSites(
   context: Remote & Report,
   { files, listed, isKept, prefix, status }: SyncedFolder,
-): Promise<readonly FileRecord[]> {
-  const folders = new Set(files.values().flatMap(({ name }) => foldersOf(name.normalize())));
+): Promise<readonly NamedRecord[]> {
+  const folders = new Set(files.values().flatMap(({ name }) => foldersOf(name)));
   // In folders that the sync would delete.
   const missing = listed.filter(({ name }) => foldersOf(name).some((folder) => !folders.has(folder)) && !isKept(name));
   const find = (sites: readonly SiteAddress[] = []) =>
@@ -65,7 +66,7 @@ export function otherSites(
     readonly sites: readonly SiteAddress[];
   },
 ): ReadonlyMap<string, string> {
-  const places = sites.map(({ folder, url }) => [folder.normalize(), url] as const);
+  const places = sites.map(({ folder, url }) => [folder, url] as const);
   return new Map(
     places.filter(([folder]) =>
       folder.length > prefix.length && !folders.has(folder.slice(0, -1)) &&

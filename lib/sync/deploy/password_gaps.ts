@@ -14,8 +14,10 @@ import {
   headersName,
   isHeadersFile,
   isWithin,
+  type Named,
   namesText,
   quotePath,
+  toName,
 } from "../../protocol/records/name.ts";
 import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
@@ -40,15 +42,15 @@ export async function findPasswordGaps(
   remote: Remote,
   { files, deleted = [] }: {
     readonly files: readonly LocalFile[];
-    readonly deleted?: readonly { readonly name: string }[];
+    readonly deleted?: readonly Named[];
   },
 ): Promise<readonly string[]> {
   const sentences: string[] = [];
-  const gone = new Set(deleted.map(({ name }) => name.normalize()));
+  const gone = new Set(deleted.map(({ name }) => name));
   for (const file of files.filter(({ name }) => likeHeaders.test(name))) {
     const headers = readHeaders(file);
     if (headers === undefined || headers.protectedPaths.length === 0) continue;
-    const folder = folderAbove(file.name.normalize());
+    const folder = folderAbove(file.name);
     if (!isHeadersFile(file.name)) await assertNotPublic(remote, file, files);
     const upload = { headers, folder, files, gone };
     const gaps = isHeadersFile(file.name)
@@ -74,8 +76,8 @@ export async function assertNoIgnoredPassword(
 ): Promise<void> {
   for (const { path, name: headers } of ignoredHeaders) {
     const size = ifFound(() => Deno.statSync(path))?.size ?? 0;
-    const passwordOf = readPasswords([{ path, name: headers, size }]);
-    const meant = files.map(({ name }) => name.normalize()).filter((name) =>
+    const passwordOf = readPasswords([{ path, name: toName(headers), size }]);
+    const meant = files.map(({ name }) => name).filter((name) =>
       isContent(name) && passwordOf(name) !== undefined && !places.some((place) => isWithin(name, place))
     );
     if (meant.length === 0) continue;
@@ -130,9 +132,9 @@ interface UploadedHeaders {
 
 /** The ends of the sentences about the files in the folder of a `_headers`. */
 async function findGaps(remote: Remote, { headers, folder, files, gone }: UploadedHeaders): Promise<readonly string[]> {
-  const names = new Set(files.map(({ name }) => name.normalize()).filter((name) => name.startsWith(folder)));
+  const names = new Set<string>(files.map(({ name }) => name).filter((name) => name.startsWith(folder)));
   const ruleOf = (name: string) => headers.protectionOf(`/${name.slice(folder.length)}`)?.path;
-  const hasStartPage = files.some(({ name }) => folderBeside(name.normalize()) === folder);
+  const hasStartPage = files.some(({ name }) => folderBeside(name) === folder);
   const isMeant = (name: string) => isContent(name) || ruleOf(name) !== "/*";
   const rulesOf = (name: string) => headers.matchingPaths(`/${name.slice(folder.length)}`);
   const findUnused = () =>
@@ -188,7 +190,7 @@ async function findOuterGaps(
   if (folder === "") return [];
   const stem = `${folder.slice(0, -1)}.`;
   const inRing = await remote.ask((client) => listStarts(client, [stem]));
-  const names = new Set([...files.map(({ name }) => name.normalize()), ...inRing.filter((name) => !gone.has(name))]);
+  const names = new Set([...files.map(({ name }) => name), ...inRing.filter((name) => !gone.has(name))]);
   const usersAt = (page: string) =>
     headers.protectionOf(page.startsWith(folder) ? page.slice(folder.length - 1) : startPagePath)?.users;
   const pages = [...names].filter((name) =>
@@ -240,7 +242,7 @@ async function listStarts(client: RingClient, starts: readonly string[]): Promis
   for (const prefix of new Set(starts.flatMap((start) => [start, start.replace(/\/$|\.html?$/, "")]))) {
     let count = 0;
     for await (const { name } of client.list(prefix)) {
-      names.push(name.normalize());
+      names.push(toName(name));
       if (++count === searchedMax) break;
     }
   }

@@ -83,7 +83,7 @@ class PageTexts {
     const plain = (lines: readonly string[]) => withoutNames(lines, [section.folder, folder]);
     const repeated: string[] = [];
     for (const page of pages) {
-      const name = page.name.normalize();
+      const { name } = page;
       const old = plain(await this.#download(section.folder + name.slice(folder.length)));
       const own = new Set([...old].flatMap(wordsOf)).difference(this.#usual);
       if (own.size < (section.pages.length === 1 ? lonePageWordsMin : 1)) continue;
@@ -102,10 +102,10 @@ class PageTexts {
 function findPairs(deploy: Deploy): readonly Pair[] {
   const { files, listed, before } = deploy.seen;
   if (!before.hasPasswords) return [];
-  const known = new Set(listed.flatMap(({ name }) => foldersAbove(name.normalize())));
+  const known = new Set(listed.flatMap(({ name }) => foldersAbove(name)));
   const added = files.filter((file) =>
     isPage(file) && file.size <= pageBytesMax && file.name.includes("/") &&
-    !known.has(folderAbove(file.name.normalize()))
+    !known.has(folderAbove(file.name))
   );
   if (added.length === 0) return [];
   const byPage = new Map<string, Section[]>();
@@ -114,7 +114,7 @@ function findPairs(deploy: Deploy): readonly Pair[] {
   }
   const [pairs, passwordOf] = [new Map<string, Pair>(), readPasswords(files)];
   for (const file of added.filter(({ name }) => passwordOf(name) === undefined)) {
-    const name = file.name.normalize();
+    const { name } = file;
     for (const folder of foldersAbove(name).filter((one) => !known.has(one))) {
       for (const section of byPage.get(name.slice(folder.length)) ?? []) {
         pairs.getOrInsert(`${section.folder}/${folder}`, { section, folder, pages: [] }).pages.push(file);
@@ -130,8 +130,7 @@ function findPairs(deploy: Deploy): readonly Pair[] {
  */
 function findSections({ seen: { listed, before }, prefix }: Deploy): readonly Section[] {
   const [pagesIn, mixed] = [new Map<string, string[]>(), new Set([prefix])];
-  for (const file of listed.filter((file) => isPage(file) && file.size <= pageBytesMax)) {
-    const name = file.name.normalize();
+  for (const { name } of listed.filter((file) => isPage(file) && file.size <= pageBytesMax)) {
     for (const folder of foldersAbove(name).filter((one) => one.startsWith(prefix))) {
       if (before.files.get(name) === "password") pagesIn.getOrInsert(folder, []).push(name.slice(folder.length));
       else mixed.add(folder);

@@ -5,11 +5,11 @@ import type { Remote } from "../../client/remote.ts";
 import { guardAmong } from "../../files/access/guards.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { headersName, isHeadersFile, isWithin } from "../../protocol/records/name.ts";
-import type { FileRecord } from "../../ring/file_record.ts";
+import { headersName, isHeadersFile, isWithin, toName, withName } from "../../protocol/records/name.ts";
 import { decodeText } from "../../runtime/text.ts";
 import { isUsedAsHeaders, type Pending } from "../access/password_rules.ts";
 import { commonName } from "../places.ts";
+import type { NamedRecord } from "../plan.ts";
 import { findPublic } from "../public_places.ts";
 import { findRecord, readFile } from "../ring_files.ts";
 
@@ -20,13 +20,13 @@ type Headers = ReadonlyMap<string, SiteHeaders>;
 export async function findLosingPassword(remote: Remote, { pending, listed }: {
   readonly pending: readonly Pending[];
   /** Stands for all files of the ring, if the others are private. */
-  readonly listed: readonly FileRecord[] | undefined;
+  readonly listed: readonly NamedRecord[] | undefined;
 }): Promise<readonly string[]> {
-  const changed = pending.map(({ name }) => name.normalize()).filter(isHeadersFile);
+  const changed = pending.map(({ name }) => toName(name)).filter(isHeadersFile);
   if (changed.length === 0) return [];
   return await remote.ask(async (client) => {
     const found = await Promise.all(changed.map((name) => findRecord(client, name)));
-    const read = await downloadHeaders(client, found.filter((record) => record !== undefined));
+    const read = await downloadHeaders(client, found.filter((record) => record !== undefined).map(withName));
     const old: Headers = new Map(read.entries().filter(([, one]) => one.hasPasswords));
     if (old.size === 0) return [];
     const folder = commonName([...old.keys()]).replace(/[^/]*$/, "");
@@ -34,12 +34,11 @@ export async function findLosingPassword(remote: Remote, { pending, listed }: {
     const places = new Set<string>();
     const records = folder === "" && listed !== undefined
       ? listed
-      : await collectFiles(client.list(folder, client.secret?.user === undefined ? { places } : {}));
-    const acls = new Map(records.map((record) => [record.name.normalize(), factOf(record, "acl")]));
-    const names = new Set(records.map(({ name }) => name.normalize()));
+      : (await collectFiles(client.list(folder, client.secret?.user === undefined ? { places } : {}))).map(withName);
+    const acls = new Map(records.map((record) => [record.name, factOf(record, "acl")]));
+    const names = new Set(records.map(({ name }) => name));
     const headers = await downloadHeaders(client, records);
-    for (const { name: given, path } of pending) {
-      const name = given.normalize();
+    for (const { name, path } of pending.map(withName)) {
       headers.delete(name);
       if (path === undefined) names.delete(name);
       else names.add(name);
@@ -63,12 +62,12 @@ function hasPassword(name: string, headers: Headers): boolean {
 /** Downloads the files among these that the servers use as `_headers`. */
 export async function downloadHeaders(
   client: RingClient,
-  records: readonly FileRecord[],
+  records: readonly NamedRecord[],
 ): Promise<Map<string, SiteHeaders>> {
   const headers = new Map<string, SiteHeaders>();
   for (const record of records.filter(isUsedAsHeaders)) {
     const bytes = await readFile(client, record.name);
-    headers.set(record.name.normalize(), new SiteHeaders(decodeText(bytes)));
+    headers.set(record.name, new SiteHeaders(decodeText(bytes)));
   }
   return headers;
 }

@@ -15,24 +15,24 @@ import type { ReaderMap } from "../../client/reader_map.ts";
 import { isClaiming, markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf, factsBytesMax } from "../../protocol/records/facts.ts";
-import { foldersAbove, foldersOf, isLongerThan, namesText } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, isLongerThan, type Name, namesText, toName } from "../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
 import { repositoryOf, repositoryParts } from "../../file_kinds/program_files.ts";
 import type { Privacy } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import type { Selection } from "../folder/selection.ts";
-import { deployFacts } from "../plan.ts";
+import { deployFacts, type NamedRecord } from "../plan.ts";
 import type { Report } from "../report.ts";
 import { type Copy, factsChangeOf } from "../send/step.ts";
 
 /** The folder of the ring that a deploy changes. */
 export interface DeployedFolder {
   /** Empty for all files, or with a slash at its end. */
-  readonly prefix: string;
+  readonly prefix: Name;
   readonly privacy: Privacy;
   /** Its files (`deploy_list.ts`). */
-  readonly listed: readonly FileRecord[];
+  readonly listed: readonly NamedRecord[];
   /** The result of {@linkcode listMarkers}. */
   readonly markers: readonly FileRecord[];
 }
@@ -40,16 +40,16 @@ export interface DeployedFolder {
 /** Lists the markers of a folder, of those in it, and of those above it; also the deleted ones. */
 export async function listMarkers(client: RingClient, prefix = ""): Promise<readonly FileRecord[]> {
   const markers = await Array.fromAsync(client.list(internalNames.markers + prefix, { tombstones: true }));
-  for (const name of foldersAbove(prefix.normalize()).map(markerNameOf)) {
+  for (const name of foldersAbove(toName(prefix)).map(markerNameOf)) {
     const { value: first } = await client.list(name, { tombstones: true }).next();
-    if (first?.name.normalize() === name) markers.push(first);
+    if (first?.name === name) markers.push(first);
   }
   return markers;
 }
 
 /** Whether a folder is the site's folder of its ring, or is in it. */
 export function isInSite(prefix: string, { site }: Privacy): boolean {
-  return site !== undefined && prefix.normalize().startsWith(site);
+  return site !== undefined && toName(prefix).startsWith(site);
 }
 
 /** Returns a test for the files that the local folder lacks: whether the deploy must leave one. */
@@ -60,14 +60,14 @@ export function spareRule(
     /** `--delete-private` */
     readonly deletesClaimed: boolean;
   },
-): (record: FileRecord) => boolean {
+): (record: NamedRecord) => boolean {
   const { prefix, privacy } = folder;
-  const [depth, { length }] = [foldersOf(prefix).length, prefix.normalize()];
+  const [depth, { length }] = [foldersOf(prefix).length, prefix];
   const isSite = isInSite(prefix, privacy);
   const places = [...innerDeploys(folder), ...isSite ? mirroredFolders(folder) : madePlaces(folder)];
-  const claimed = new Set(places.map((place) => place.normalize()));
+  const claimed = new Set(places);
   return (record) => {
-    const name = record.name.normalize();
+    const { name } = record;
     if (selection.isIgnored(name)) return true;
     if ((deployDepthOf(record) ?? Infinity) <= depth) return false;
     const above = [...foldersAbove(name), name].filter((place) => claimed.has(place));
@@ -95,8 +95,8 @@ function innerDeploys({ prefix, listed }: DeployedFolder): readonly string[] {
  */
 function mirroredFolders({ listed, markers }: DeployedFolder): readonly string[] {
   const isOfMirror = (record: FileRecord) => putByOf(record) === "mirror";
-  const marked = new Set(markers.filter(isOfMirror).flatMap(({ name }) => placeOf(name.normalize()) ?? []));
-  const unmarked = listed.filter(isOfMirror).map(({ name }) => foldersAbove(name.normalize())).filter((folders) =>
+  const marked = new Set(markers.filter(isOfMirror).flatMap(({ name }) => placeOf(name) ?? []));
+  const unmarked = listed.filter(isOfMirror).map(({ name }) => foldersAbove(name)).filter((folders) =>
     !folders.some((folder) => marked.has(folder))
   );
   return [...marked, ...unmarked.flat()];
@@ -144,7 +144,7 @@ export function planRemembering(
 export function reportSpared(
   report: Report,
   { spared, readers, isVerbose, isWhole, prefix, isDone }: {
-    readonly spared: readonly FileRecord[];
+    readonly spared: readonly NamedRecord[];
     readonly readers: ReaderMap;
     readonly isVerbose: boolean;
     /** Whether `spared` has all of them. */

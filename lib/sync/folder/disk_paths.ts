@@ -15,7 +15,7 @@
  */
 import { hash } from "node:crypto";
 import { join } from "node:path";
-import { foldersOf, isLongerThan } from "../../protocol/records/name.ts";
+import { decomposed, foldersOf, isLongerThan, toName } from "../../protocol/records/name.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { system } from "../../runtime/system/system.ts";
@@ -64,7 +64,7 @@ export function separatePaths<File extends { readonly name: string; readonly pat
   files: readonly File[],
   { disk = openRules, taken = [] }: { readonly disk?: DiskRules; readonly taken?: readonly string[] } = {},
 ): File[] {
-  const keyOf = (path: string) => disk.foldsCase ? path.normalize().toLowerCase() : path;
+  const keyOf = (path: string) => disk.foldsCase ? toName(path).toLowerCase() : path;
   const besideTaken = (path: string) =>
     path.replace(/^[^/]+(?=\/)/, (top) => taken.map(keyOf).includes(keyOf(top)) ? withDigits(top, top) : top);
   const usable = files.map((file) => ({ ...file, path: besideTaken(pathOn(disk, file.path)) }));
@@ -116,9 +116,9 @@ export class DiskSpellings {
   /** A path below the root, with each part that exists spelled as on the disk. */
   of(path: string): string {
     return path.split("/").reduce((folder, part, index) => {
-      const hasOneForm = part.normalize("NFD") === part.normalize();
+      const hasOneForm = decomposed(part) === toName(part);
       const others = hasOneForm ? undefined : this.#folders.getOrInsertComputed(folder, () => this.#read(folder));
-      return (index === 0 ? "" : `${folder}/`) + (others?.get(part.normalize()) ?? part);
+      return (index === 0 ? "" : `${folder}/`) + (others?.get(toName(part)) ?? part);
     }, "");
   }
 
@@ -127,7 +127,7 @@ export class DiskSpellings {
     const entries = ignoring([Error], () => Array.from(Deno.readDirSync(join(this.#root, folder)))) ?? [];
     const names = new Set(entries.map(({ name }) => name));
     return new Map(
-      names.values().filter((name) => !names.has(name.normalize())).map((name) => [name.normalize(), name]),
+      names.values().filter((name) => !names.has(toName(name))).map((name) => [toName(name), name]),
     );
   }
 }

@@ -8,7 +8,7 @@ import type { RingClient } from "../../client/client.ts";
 import type { Audience } from "../../protocol/audiences.ts";
 import { confidentialIn } from "../../file_kinds/confidential.ts";
 import { type ExclusionReason, isForNewFiles } from "../../file_kinds/excluded_names.ts";
-import { isWithin, namesText } from "../../protocol/records/name.ts";
+import { isWithin, namesText, toName } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
 import { textBytesMax } from "./read_file.ts";
 
@@ -138,7 +138,7 @@ async function findNames(client: RingClient, name: string): Promise<string[]> {
   for await (const file of client.list(name)) {
     if (name.endsWith("/")) names.push(file.name);
     // The list is sorted: if the file exists, it comes before all longer names.
-    else return file.name.normalize() === name.normalize() ? [file.name] : [];
+    else return toName(file.name) === toName(name) ? [file.name] : [];
   }
   return names;
 }

@@ -3,7 +3,7 @@
  * under the name of the link. All names here are those in the ring, and end in a slash.
  */
 import { otherHostNames } from "../../file_kinds/excluded_names.ts";
-import { quotePath } from "../../protocol/records/name.ts";
+import { quotePath, toName } from "../../protocol/records/name.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { realPath } from "../../runtime/system/files.ts";
 import { ignoreFileName } from "./excluded_files.ts";
@@ -66,7 +66,7 @@ export function resolveLink(
   const isOfOtherHost = otherHostNames.some((name) =>
     inside.startsWith(`${name}/`) && !selection.isWantedAs(`${prefix}${name}/`, name)
   );
-  if (folders.has(target.normalize()) && !selection.ignoresAllIn(target) && !isOfOtherHost) return followed;
+  if (folders.has(toName(target)) && !selection.ignoresAllIn(target) && !isOfOtherHost) return followed;
   return {
     problem: `the link leads to ${quotePath(inside)}, which is left out; ${copy}, ` +
       `or include that folder with ${ignoreFileName}`,
@@ -75,9 +75,9 @@ export function resolveLink(
 
 /** Whether the target of a link contains that link, or one through which it was found. */
 function isLoop(followed: FollowedLink): boolean {
-  const target = followed.target.normalize();
+  const target = toName(followed.target);
   for (let link: FollowedLink | undefined = followed; link !== undefined; link = link.outer) {
-    if (realNameOf(link.name, link.outer).normalize().startsWith(target)) return true;
+    if (toName(realNameOf(link.name, link.outer)).startsWith(target)) return true;
   }
   return false;
 }

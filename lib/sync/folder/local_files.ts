@@ -14,9 +14,12 @@ import {
   headersName,
   isHeadersFile,
   isWithin,
+  type Named,
   nameError,
   quotePath,
   quoteText,
+  toName,
+  withName,
 } from "../../protocol/records/name.ts";
 import { compareText } from "../../ring/membership/member.ts";
 import { numberText } from "../../runtime/counts.ts";
@@ -38,10 +41,8 @@ const allHint = "add --all if everybody may read it";
 const followedLinksMax = 20_000;
 
 /** A file to upload. */
-export interface LocalFile {
+export interface LocalFile extends Named {
   readonly path: string;
-  /** Its name in the ring. */
-  readonly name: string;
   /** Its size when it was found, in bytes. */
   readonly size: number;
   /** Its SHA-256 when it was found, if it is small and the search was to remember it. */
@@ -74,7 +75,7 @@ export interface LocalFiles {
   /** Those of the `places` that were downloaded from another place of the ring. No password may open them. */
   readonly moved?: readonly string[];
   /** The `_headers` that `.ringignore` leaves out, in folders that take part. */
-  readonly ignoredHeaders?: readonly Pick<LocalFile, "path" | "name">[];
+  readonly ignoredHeaders?: readonly { readonly path: string; readonly name: string }[];
   /** The audiences of the folders, as the ring has told them. */
   readonly audiences?: readonly PlaceAudience[];
 }
@@ -151,7 +152,7 @@ interface Search {
   readonly linked: Map<string, FollowedLink>;
   readonly skipped: string[];
   readonly excluded: ExcludedFile[];
-  readonly ignoredHeaders: Pick<LocalFile, "path" | "name">[];
+  readonly ignoredHeaders: { readonly path: string; readonly name: string }[];
   /** Files and folders that are left out unless the ring has them already. */
   readonly undecided: UndecidedEntry[];
   /** The links to folders. They wait until it is known which folders take part. */
@@ -283,7 +284,7 @@ async function followLink(found: FoundEntry, search: Search): Promise<void> {
 async function addPublished(search: Search): Promise<void> {
   const { undecided, destination } = search;
   if (undecided.length === 0) return;
-  const files = (await destination.findPublished(undecided)).map((name) => name.normalize());
+  const files = (await destination.findPublished(undecided)).map(toName);
   const folders = files.flatMap(foldersAbove);
   const names = new Set([...files, ...folders]);
   // Folders with packages add more entries meanwhile.
@@ -328,7 +329,7 @@ export async function assertNoSecret(
 /** Whether the links to a file with guests hide its content: those to a folder hide a small file with a private key. */
 function linksHide({ name, bytes }: { name: string; bytes: Uint8Array }, audiences: readonly PlaceAudience[]): boolean {
   const isInFolder = audienceRule(audiences)(name) === "guests" &&
-    audiences.every(({ place }) => place !== name.normalize());
+    audiences.every(({ place }) => place !== toName(name));
   return isInFolder && bytes.length <= keyBytesMax && confidentialIn(bytes, name) !== undefined;
 }
 
@@ -388,22 +389,22 @@ async function addPath(
   const content = readConfidential(path, info.size);
   if (!search.all) await assertNoSecret({ path, name, parts, ...content }, search);
   await search.listed.add(path, name);
-  search.files.push({ path, name, size: info.size, isOwnerOnly: isOwnerOnly(info) });
+  search.files.push(withName({ path, name, size: info.size, isOwnerOnly: isOwnerOnly(info) }));
 }
 
 /** The audiences after the upload: the passwords of its `_headers` may open a private folder. */
 function audienceRuleOf({ audiences, opened }: Search): Search["audienceOf"] {
   const inRing = audienceRule(audiences);
-  return (name) => opened.some((place) => isWithin(name.normalize(), place)) ? "visitors" : inRing(name);
+  return (name) => opened.some((place) => isWithin(toName(name), place)) ? "visitors" : inRing(name);
 }
 
 /** Notes it if the `_headers` of a local folder opens a private folder of the ring. */
 async function noteHeaders({ folder, prefix }: { folder: string; prefix: string }, search: Search): Promise<void> {
   const [path, name] = [`${folder}/${headersName}`, prefix + headersName];
-  const places = readHeaders({ path, name, size: ifFound(() => Deno.lstatSync(path))?.size ?? 0 })?.passwordPlaces ??
+  const places = readHeaders({ path, size: ifFound(() => Deno.lstatSync(path))?.size ?? 0 })?.passwordPlaces ??
     [];
   if (places.length === 0 || !await search.destination.obeysPasswords(name)) return;
-  search.opened.push(...places.map((place) => prefix.normalize() + place));
+  search.opened.push(...places.map((place) => toName(prefix) + place));
 }
 
 /** Adds the private lists of a folder. Their places have no visitors, even if the ring does not know that yet. */
@@ -437,7 +438,7 @@ async function addFolder(
   const names = entries.map(({ name }) => name);
   const reason = selection.reasonForFolder(prefix, names);
   if (reason !== undefined) return exclude({ name: prefix || `${basename(folder)}/`, selection, reason }, search);
-  if (published === undefined && link === undefined) search.folders.add(prefix.normalize());
+  if (published === undefined && link === undefined) search.folders.add(toName(prefix));
   if (names.includes(headersName)) await noteHeaders({ folder, prefix }, search);
   if (names.includes(privateListName)) await addListed({ folder, prefix }, search);
   const readers = above === undefined ? readerBits.all : above & readersOf(Deno.statSync(folder));
@@ -469,7 +470,7 @@ async function addEntry(found: FoundEntry, search: Search): Promise<void> {
     search.undecided.push({ ...found, reason });
     return;
   }
-  if (reason !== undefined && !(isForNew && published?.names.has(name.normalize()))) {
+  if (reason !== undefined && !(isForNew && published?.names.has(toName(name)))) {
     return exclude({ name, selection, reason }, search);
   }
   try {
@@ -513,7 +514,7 @@ function addUnusable({ path, name, error }: NamedFailure, search: Search): void 
 
 /** Whether visitors would read a name, as far as the search knows. */
 function isVisited(name: string, { audienceOf, listed }: Search): boolean {
-  return audienceOf(name) === "visitors" && !listed.places.values().some((place) => isWithin(name.normalize(), place));
+  return audienceOf(name) === "visitors" && !listed.places.values().some((place) => isWithin(toName(name), place));
 }
 
 /** Whether an entry that has failed exists, and has a valid name. */
@@ -544,7 +545,7 @@ function addFile(found: FoundEntry, search: Search): void {
     const file = sha256 === undefined
       ? { path, name, size, isOwnerOnly: isOwnerOnly(info, above) }
       : { path, name, size, isOwnerOnly: isOwnerOnly(info, above), sha256 };
-    search.files.push(content === undefined ? file : { ...file, content });
+    search.files.push(withName(content === undefined ? file : { ...file, content }));
     if (link !== undefined) search.linked.set(name, link);
     if (content !== undefined) search.keptBytes += content.body.length + keptOverheadBytes;
     return;
@@ -602,10 +603,10 @@ function withoutDoubles(search: Search): readonly LocalFile[] {
   const firsts = new Map<string, LocalFile>();
   const twins = new Set<LocalFile>();
   for (const file of files) {
-    const name = file.name.normalize();
+    const { name } = file;
     const first = firsts.getOrInsert(name, file);
     if (first === file) continue;
-    if (first.name === file.name) {
+    if (first.spelled === file.spelled) {
       const both = `${quotePath(first.path)} and ${quotePath(file.path)}`;
       throw new ArgumentError(`${both} would both be stored as ${quoteText(name)}`);
     }

@@ -17,7 +17,7 @@
  * them with a password: at any other place they become private.
  */
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
-import { foldersAbove, isWithin, nameError, quotePath, quoteText } from "../../protocol/records/name.ts";
+import { foldersAbove, isWithin, nameError, quotePath, quoteText, toName } from "../../protocol/records/name.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { isInvalidText } from "../../runtime/text.ts";
 import { LeftPasswords } from "./backup_readers.ts";
@@ -103,8 +103,8 @@ export async function findPrivate(
     const list = lists.get(folder) ?? await readList(join(folder, privateListName));
     lists.set(folder, list);
     const inside = relative(folder, whole).split(sep).join("/");
-    const name = (inside === "" || !isFolder ? inside : `${inside}/`).normalize();
-    const isMoved = list.origin !== undefined && list.origin + name !== `/${to.normalize()}`;
+    const name = toName(inside === "" || !isFolder ? inside : `${inside}/`);
+    const isMoved = list.origin !== undefined && list.origin + name !== `/${toName(to)}`;
     const backup = name === "" ? undefined : backups.getOrInsertComputed(folder, LeftPasswords.in);
     for (const place of [...list.places, ...await backup?.placesIn(name) ?? []]) {
       if (isWithin(name, place)) return [{ place: "", isMoved }];
@@ -133,7 +133,7 @@ export class ListedPlaces {
   async add(path: string, to: string): Promise<void> {
     const parts = await findPrivate(path, { to, lists: this.#lists, backups: this.#backups });
     for (const { place, isMoved } of parts) {
-      const name = (to + place).normalize();
+      const name = toName(to + place);
       if (isMoved) this.moved.add(name);
       const folders = ["", ...foldersAbove(name)];
       if (!folders.some((folder) => this.places.has(folder))) this.places.add(name);
@@ -153,7 +153,7 @@ async function readList(path: string): Promise<PrivateList> {
   if (isInvalidText(text)) {
     throw new LocalError(`Cannot read the private list in ${quotePath(path)}: save it as UTF-8`);
   }
-  const lines = text.normalize().split(/\r\n?|\n/);
+  const lines = toName(text).split(/\r\n?|\n/);
   const reader = new LineReader(dirname(path));
   return {
     places: lines.filter((line) => line.trim() !== "" && !line.startsWith("#")).flatMap((line) =>
@@ -223,7 +223,7 @@ class LineReader {
         ),
       [""],
     );
-    return found.map((path) => path.normalize());
+    return found.map(toName);
   }
 
   #entriesOf(folder: string): ReadonlyMap<string, readonly Deno.DirEntry[]> {
@@ -238,5 +238,5 @@ class LineReader {
 }
 
 function looseName(name: string): string {
-  return name.normalize().trim().toLowerCase();
+  return toName(name).trim().toLowerCase();
 }

@@ -20,7 +20,7 @@ import {
   privateExclusionReason,
   type UploadedFolder,
 } from "../../file_kinds/excluded_names.ts";
-import { foldersOf, isHeadersFile } from "../../protocol/records/name.ts";
+import { foldersOf, isHeadersFile, toName } from "../../protocol/records/name.ts";
 import { containsSecret, type Fingerprint } from "../../protocol/wire/fingerprint.ts";
 import type { Secret } from "../../protocol/wire/secret.ts";
 import { decodeText, isInvalidText } from "../../runtime/text.ts";
@@ -97,7 +97,7 @@ export class Selection {
   /** `lines` are those of `.ringignore`. */
   constructor(lines: readonly string[], options: FolderOptions) {
     const { prefix, scope, secrets } = this.#options = options;
-    this.#prefix = prefix.normalize();
+    this.#prefix = toName(prefix);
     this.#scope = scope;
     this.#secrets = new SecretFiles(secrets);
     // `!*` and `!*/` name no file: they only take back a line such as `*`.
@@ -225,7 +225,7 @@ export class Selection {
 
   /** The path in the folder, with composed accents like the rules: a Mac decomposes them. */
   #pathOf(name: string): string {
-    return name.normalize().slice(this.#prefix.length);
+    return toName(name).slice(this.#prefix.length);
   }
 }
 
@@ -279,7 +279,7 @@ export async function readIgnoreFile(folder: string): Promise<readonly string[]>
   if (isInvalidText(text)) {
     throw new LocalError(`Cannot read the rules in ${JSON.stringify(path)}: save them as UTF-8`);
   }
-  const lines = text.normalize().split(/\r\n?|\n/);
+  const lines = toName(text).split(/\r\n?|\n/);
   for (const [index, line] of lines.entries()) {
     const problem = line.startsWith("#") ? undefined : problemOfPattern(line);
     if (problem !== undefined) {

@@ -4,7 +4,7 @@ import { describeIgnored, ruleBytesMax } from "../../files/site/path_table.ts";
 import { Redirects, redirectsName } from "../../files/site/redirects.ts";
 import { installsWorker, isWorkerName } from "../../files/site/service_workers.ts";
 import { headersProblem, headersTooLarge, SiteHeaders } from "../../files/site/site_headers.ts";
-import { headersName, isHeadersFile, quotePath } from "../../protocol/records/name.ts";
+import { headersName, isHeadersFile, quotePath, toName } from "../../protocol/records/name.ts";
 import type { Readers } from "../../protocol/requests.ts";
 import { sizeText } from "../../runtime/counts.ts";
 import { ignoring } from "../../runtime/errors.ts";
@@ -79,17 +79,17 @@ export function readPasswords(files: readonly LocalFile[]): (name: string) => Re
   const rules = new Map<string, SiteHeaders>();
   for (const file of files) {
     const headers = isHeadersFile(file.name) ? readHeaders(file) : undefined;
-    if (headers?.hasPasswords) rules.set(file.name.normalize(), headers);
+    if (headers?.hasPasswords) rules.set(file.name, headers);
   }
   const headersIn = (folder: string) => rules.get(folder + headersName);
   return (name) => {
-    const guard = rules.size > 0 && guardAmong(name.normalize(), { headersIn, closed: undefined });
+    const guard = rules.size > 0 && guardAmong(toName(name), { headersIn, closed: undefined });
     return guard ? readersAt(guard) : undefined;
   };
 }
 
 /** Parses a local file as a `_headers`; `undefined` if it is too large, or cannot be read. */
-export function readHeaders({ path, size }: LocalFile): SiteHeaders | undefined {
+export function readHeaders({ path, size }: Pick<LocalFile, "path" | "size">): SiteHeaders | undefined {
   const bytes = size <= ruleBytesMax ? readFile(path) : undefined;
   return bytes && new SiteHeaders(decodeText(bytes));
 }

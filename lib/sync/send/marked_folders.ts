@@ -8,7 +8,7 @@ import { unlessKind } from "../../client/ring_error.ts";
 import { isClosing, markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { foldersAbove } from "../../protocol/records/name.ts";
+import { foldersAbove, pathBelow, toName } from "../../protocol/records/name.ts";
 import { removalFacts } from "../../protocol/records/removal.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import type { FileAnswer } from "../../ring/answer.ts";
@@ -29,17 +29,17 @@ export async function listMarked(
   client: RingClient,
   { folder, mounts, published = [], site }: { readonly folder: string } & Partial<StatusAnswer>,
 ): Promise<readonly MarkedFolder[]> {
-  const prefix = folder === "/" ? "" : folder.normalize();
+  const prefix = folder === "/" ? "" : toName(folder);
   const markers = await Array.fromAsync(client.list(markerNameOf(prefix)));
   const goesAlong = ({ name, marker }: MarkedFolder) =>
     factOf(marker, "acl") === undefined || (published.includes(name) && name !== site && !isClosing(marker));
-  return markers.map((marker) => ({ name: placeOf(marker.name)?.normalize() ?? "", marker }))
+  return markers.map((marker) => ({ name: placeOf(marker.name) ?? "", marker }))
     .filter((one) => one.name.startsWith(prefix) && goesAlong(one) && !areInBucket([one], mounts));
 }
 
 /** Whether a folder has a marker, with or without a permission. */
 export async function hasMarker(client: RingClient, folder: string): Promise<boolean> {
-  return await findRecord(client, markerNameOf(folder.normalize())) !== undefined;
+  return await findRecord(client, markerNameOf(folder)) !== undefined;
 }
 
 /** Deletes the markers of folders, unless somebody has changed them. Returns the names of those that it has deleted. */
@@ -69,12 +69,12 @@ export async function planMarked(
   const [steps, left]: [Step[], MarkedFolder[]] = [[], []];
   const more = removalFacts(route.from);
   const newNameOf = await readNewNames(client, route);
-  const taken = new Set(await Array.fromAsync(client.list(markerNameOf(route.to.normalize())), ({ name }) => name));
+  const taken = new Set(await Array.fromAsync(client.list(markerNameOf(toName(route.to))), ({ name }) => name));
   for (const folder of folders) {
     const name = newNameOf(folder);
     // A key's own folder is listed with such a marker if it has none.
     if (name === undefined || factOf(folder.marker, "claimed") === false) left.push(folder);
-    else if (taken.has(markerNameOf(name.normalize()))) steps.push({ ...deletionOf(folder.marker), more });
+    else if (taken.has(markerNameOf(toName(name)))) steps.push({ ...deletionOf(folder.marker), more });
     else steps.push({ type: "move", name: markerNameOf(name), from: folder.marker, more });
   }
   return { steps, left };
@@ -93,12 +93,12 @@ export async function moveMarked(client: RingClient, folders: readonly MarkedFol
 async function readNewNames(client: RingClient, { from, to }: Route) {
   const closed = new Set<string | undefined>();
   for (const top of [from, to]) {
-    closed.add((await findPrivateAbove(client, top))?.normalize());
+    closed.add(await findPrivateAbove(client, top));
     for (const folder of await listPrivateFolders(client, top)) closed.add(folder);
   }
-  const isPrivate = (name: string) => foldersAbove(name.normalize()).some((folder) => closed.has(folder));
+  const isPrivate = (name: string) => foldersAbove(toName(name)).some((folder) => closed.has(folder));
   return (folder: MarkedFolder): string | undefined => {
-    const name = to + folder.name.slice(from.normalize().length);
+    const name = to + pathBelow(folder.name, from);
     return isPrivate(folder.name) && !isPrivate(name) ? undefined : name;
   };
 }

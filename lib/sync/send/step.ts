@@ -2,6 +2,7 @@
 import { lineOfRecord, lineOfStep } from "../../protocol/change_list.ts";
 import { optional } from "../../protocol/field.ts";
 import { type Facts, withFacts } from "../../protocol/records/facts.ts";
+import { type Named, spelledName } from "../../protocol/records/name.ts";
 import type { FileAnswer, ListedFile, Readers, Replaceable, Series } from "../../protocol/requests.ts";
 import { assert } from "../../ring/assert.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -14,6 +15,7 @@ export type Step = Upload | Copy | Move | Restore | Deletion;
 
 /** The fields of all steps. */
 interface StepBase {
+  /** The path as it is sent. The server records the spelling of a new file, and a bucket needs it. */
   readonly name: string;
   /** The stamp of the file that it may replace; empty if there was none. Without it, any file is replaced. */
   readonly replaces?: Replaceable;
@@ -25,7 +27,7 @@ interface StepBase {
 export type FileFields = Pick<ListedFile, "contentType" | "modified" | "more">;
 
 /** Puts a local file. */
-export interface Upload extends StepBase, LocalFile {
+export interface Upload extends StepBase, Omit<LocalFile, keyof Named> {
   readonly type: "upload";
   /** The bytes, if they are not those at `path`. */
   readonly source?: UploadSource;
@@ -95,8 +97,8 @@ export function isUpload(step: Step): step is Upload {
 }
 
 /** The deletion of a file, if it is still the same. */
-export function deletionOf({ name, stamp }: Pick<FileRecord, "name" | "stamp">): Deletion {
-  return { type: "delete", name, replaces: stamp };
+export function deletionOf(record: Pick<FileRecord, "name" | "stamp">): Deletion {
+  return { type: "delete", name: spelledName(record), replaces: record.stamp };
 }
 
 /** The step that changes facts of a file, such as its permission, if it is still the same. */

@@ -1,8 +1,7 @@
 /** The list of moves in the body of a request, with which the web UI moves or judges many files at once. */
-import { storedForm } from "../../files/file_request.ts";
 import type { Problem } from "../../files/problem.ts";
 import { listOf, objectOf, textThat } from "../../protocol/field.ts";
-import { isInternalFile, nameError } from "../../protocol/records/name.ts";
+import { isInternalFile, nameError, toName } from "../../protocol/records/name.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { readText, type WebRequest } from "../http/request.ts";
 
@@ -26,7 +25,7 @@ const readMoves = listOf(objectOf({ from: readFileName, to: readFileName }, {}),
 export async function readMoveList(request: WebRequest): Promise<readonly FileMove[] | Problem> {
   try {
     const moves = readMoves(JSON.parse(await readText(request, bodyBytesMax)), "moves");
-    return moves.map(({ from, to }) => ({ from: storedForm(from), to: storedForm(to) }));
+    return moves.map(({ from, to }) => ({ from: toName(from), to: toName(to) }));
   } catch (error) {
     if (!(error instanceof SyntaxError || error instanceof ProtocolError)) throw error;
     return {

@@ -3,7 +3,7 @@ import type { FileChange } from "../../files/backend.ts";
 import type { Problem } from "../../files/problem.ts";
 import { walk } from "../../files/walk.ts";
 import type { VerdictCounts } from "../../protocol/http_replies.ts";
-import { isInternalFile, isWithin, nameError } from "../../protocol/records/name.ts";
+import { isInternalFile, isWithin, nameError, toName } from "../../protocol/records/name.ts";
 import type { Verdict } from "../../protocol/requests.ts";
 import { emptySha256, pageRecordsMax } from "../../ring/file_record.ts";
 import { readMoveList } from "./move_list.ts";
@@ -36,7 +36,7 @@ export async function judgeTransfer({ backend, query, request }: ActionContext):
 }
 
 function readTransfer(query: URLSearchParams): readonly { from: string; to: string | undefined }[] | Problem {
-  const [from, to] = [query.get("from") ?? "", query.get("to")?.normalize()];
+  const [from, to] = [query.get("from") ?? "", query.has("to") ? toName(query.get("to") ?? "") : undefined];
   const isFolder = from.endsWith("/");
   const isValid = (name: string) =>
     name.endsWith("/") === isFolder && nameError(name.replace(/\/$/, "")) === undefined && !isInternalFile(name);

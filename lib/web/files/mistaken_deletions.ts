@@ -11,7 +11,7 @@
  * `moves_to_itself.ts` recognises another kind, which follows no write.
  */
 import { isAscii } from "../../files/file_request.ts";
-import { folderAbove, foldersAbove } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, isName, toName } from "../../protocol/records/name.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import type { Authorization } from "../auth/authorization.ts";
 import type { Reply } from "../http/reply.ts";
@@ -69,14 +69,14 @@ export class MistakenDeletions {
     const [program, last] = [programOf(request), name.slice(folderAbove(name).length)];
     if (isAscii(name) || program === "browser") return;
     // The page of a folder has composed names.
-    const isListed = last === last.normalize() && last === (listed ?? last);
+    const isListed = isName(last) && last === (listed ?? last);
     if (isListed && program !== "rclone") return;
     const until = Date.now() + (program === "lftp" ? respelledMs.lftp : respelledMs.others);
     this.#respelled.set(this.#keyOf(request, name), { until, end: program === "rclone" ? name : last });
   }
 
   #keyOf(request: WebRequest, path: string): string {
-    return `${this.#authorization.requesterOf(request).by} ${programOf(request)} ${path.normalize()}`;
+    return `${this.#authorization.requesterOf(request).by} ${programOf(request)} ${toName(path)}`;
   }
 }
 

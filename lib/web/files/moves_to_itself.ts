@@ -12,7 +12,7 @@
  * | a real deletion      | the file or its folder by one spelling, after the folders above |
  */
 import { isAscii } from "../../files/file_request.ts";
-import { folderAbove, foldersAbove } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, toName } from "../../protocol/records/name.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import type { Authorization } from "../auth/authorization.ts";
 import { programOf, type WebRequest } from "../http/request.ts";
@@ -81,6 +81,6 @@ export class MovesToItself {
   }
 
   #keyOf(request: WebRequest, name: string): string {
-    return `${this.#authorization.requesterOf(request).by} ${name.replace(/\/$/, "").normalize()}`;
+    return `${this.#authorization.requesterOf(request).by} ${toName(name.replace(/\/$/, ""))}`;
   }
 }

@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { Readable } from "node:stream";
 import type { Problem } from "../../files/problem.ts";
 import type { Requester } from "../../files/client_changes.ts";
-import { encodeReference, nameError } from "../../protocol/records/name.ts";
+import { encodeReference, nameError, toName } from "../../protocol/records/name.ts";
 import { shortenWhat } from "../../protocol/records/origin.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { joinText } from "../../runtime/joined_text.ts";
@@ -265,7 +265,7 @@ export interface SiteRoot {
 
 /** The name in the ring of a path at an address. The path has no slash at its beginning. */
 export function nameAt({ root, others }: SiteRoot, path: string): string {
-  const isOther = others?.some((folder) => `${path}/`.normalize().startsWith(folder));
+  const isOther = others?.some((folder) => toName(`${path}/`).startsWith(folder));
   return isOther ? path : root + path;
 }
 

@@ -29,3 +29,13 @@ testAsOwner("of two twins, neither is uploaded, and the ring keeps its file", as
     assertEquals(Deno.readTextFileSync(owner.path("got")), "first");
   }
 });
+
+testAsOwner("ring get and ring move keep the names in a folder that is named in another spelling", async (owner) => {
+  const [folder = "", file = ""] = decomposed.split("/");
+  owner.save({ [`a/${decomposed}`]: "text" });
+  await owner.run("put ~/a/ --to Docs/");
+  await owner.run(`get Docs/${folder}/ -o ~/b`);
+  assertEquals(Deno.readTextFileSync(owner.path(`b/${file.normalize()}`)), "text");
+  await owner.run(`move Docs/${folder}/ New/`);
+  assertEquals(await owner.names(), [`New/${file.normalize()}`]);
+});

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
+import { withName } from "../../../lib/protocol/records/name.ts";
 import { describeMissing, isDrastic, restBefore } from "../../../lib/sync/deploy/deploy_plan.ts";
-import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import { planSync, type SyncSides } from "../../../lib/sync/plan.ts";
 import { isDeletion } from "../../../lib/sync/send/step.ts";
 
@@ -8,8 +8,8 @@ import { isDeletion } from "../../../lib/sync/send/step.ts";
 function sides(folder: string, ring: string, kept = ""): SyncSides {
   const differing = new Set(words(folder).filter((name) => name.endsWith("=")).map(bare));
   return {
-    files: words(folder).map(bare).map((name) => ({ path: name, name, size: 1 })),
-    records: words(ring).map((name): FileRecord => ({ name, stamp: "", sha256: "", size: 1, contentType: "" })),
+    files: words(folder).map(bare).map((name) => withName({ path: name, name, size: 1 })),
+    records: words(ring).map((name) => withName({ name, stamp: "", sha256: "", size: 1, contentType: "" })),
     isSame: ({ name }) => !differing.has(name),
     isKept: (name) => words(kept).includes(name),
   };

@@ -1,7 +1,10 @@
 /** This version can use the data of released versions: files, deletions and ids. */
 import { assert, assertEquals } from "@std/assert";
+import { RingClient } from "../../../lib/client/client.ts";
+import { isName } from "../../../lib/protocol/records/name.ts";
+import { eventually } from "../../support/eventually.ts";
 import { lastRelease } from "../old_scripts/differences.ts";
-import { type Machine, type ServerOptions, waitForRing } from "../ring_process.ts";
+import { type Machine, type ServerOptions, type ServerProcess, waitForRing } from "../ring_process.ts";
 import { sha256 } from "../sample.ts";
 import { fetchStatus, readFiles, readHoldings, waitForSameFiles } from "./asking.ts";
 import { testReleasedData, testReleases, unpack, unpackData } from "./release.ts";
@@ -29,11 +32,31 @@ for (const server of ["first", "second"]) {
   });
 }
 
+for (const other of ["today", "the last release"]) {
+  testReleases(`the names of the first release are composed in a ring with ${other}`, async (machine, released) => {
+    await unpackData(machine, "298c1a5");
+    const servers = await assertRingForms(machine, other === "today" ? {} : { first: released });
+    for (const server of servers) {
+      const client = await RingClient.connect(server.address, {});
+      using _ = { [Symbol.dispose]: () => client.close() };
+      const files = await eventually(async () => {
+        const files = await Array.fromAsync(client.list());
+        return files.every(({ name }) => isName(name)) && files;
+      }, { what: "composed names" });
+      const texts = ["composed, and there is another", "decomposed, and there is another", "composed", "decomposed"];
+      assertEquals(
+        files.filter(({ name }) => name.endsWith("caf\u00e9.txt")).map((file) => file.sha256),
+        texts.map((text) => sha256(new TextEncoder().encode(text))),
+      );
+    }
+  });
+}
+
 /** Starts the two servers of `ring-data/`. The second one has to get the changes that it has missed. */
 async function assertRingForms(
   machine: Machine,
   options: { readonly first?: ServerOptions; readonly second?: ServerOptions } = {},
-): Promise<void> {
+): Promise<readonly ServerProcess[]> {
   const first = await machine.startServer([], options.first);
   // The servers have other addresses than in their data, so one has to be given the address of the other.
   const second = await machine.startServer(["--port", "4044", "--prev-port", "4043"], options.second);
@@ -46,4 +69,5 @@ async function assertRingForms(
     assertEquals(files["replaced.txt"]?.sha256, sha256(new TextEncoder().encode("after")));
     assert(!("deleted while a server was away.txt" in files));
   }
+  return [first, second];
 }

@@ -321,6 +321,20 @@ Deno.test(
 );
 
 testWithNet(
+  "a decomposed path leads into a mounted folder, and the bucket keeps the spelling of the rest",
+  () =>
+    withMount(async (mounted) => {
+      await mountFolder(mounted, { folder: "\u00e9/", prefix: "more/" });
+      const [path, key] = [encodeURI("e\u0301/u\u0308.txt"), encodeURI("/films/more/u\u0308.txt")];
+      assertEquals(await statusOf(mounted.ask(path, { method: "PUT", body: "a" })), 201);
+      assertEquals((await s3In(mounted.store)(key)).text, "a");
+      assertEquals((await mounted.ask(encodeURI("\u00e9/\u00fc.txt"))).text, "a");
+      const listed = await Array.fromAsync(mounted.client.list("e\u0301/"), ({ name }) => name);
+      assertEquals(listed, ["e\u0301/u\u0308.txt"]);
+    }),
+);
+
+testWithNet(
   "when a folder is not mounted any more, its files stay in the bucket",
   () =>
     withMount(async ({ ask, client, store }) => {

@@ -4,6 +4,7 @@ import { KeptPermissions } from "../../../lib/files/access/kept_permissions.ts";
 import { findNewest } from "../../../lib/files/access/newest_records.ts";
 import { markerNameOf } from "../../../lib/protocol/internal_files/marker.ts";
 import { factOf, withFacts } from "../../../lib/protocol/records/facts.ts";
+import { withName } from "../../../lib/protocol/records/name.ts";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import { MemoryStore } from "../../../lib/storage/memory/memory_store.ts";
 import { bytesOf, inline, tombstone } from "../../storage/sample.ts";
@@ -32,7 +33,7 @@ Deno.test("a server that lacks files finds the records of a change in few pages"
   const names = Array.from({ length: 3000 }, (_, index) => `é/${String(index).padStart(4, "0")}`);
   const { backend, queries } = joining(names.map(fileOf));
   const wanted = [...names.slice(0, 600), "é/2999", "é/new"];
-  const newest = await findNewest(backend, wanted.map((name) => ({ name })));
+  const newest = await findNewest(backend, wanted.map((name) => withName({ name })));
   assert(typeof newest === "function");
   assertEquals(wanted.filter((name) => newest(name) === undefined), ["é/new"]);
   assertEquals(queries.length, 4);

@@ -2,6 +2,7 @@ import { assertEquals, assertRejects } from "@std/assert";
 import { generateKeyPairSync, hash } from "node:crypto";
 import { dirname } from "node:path";
 import { describeFailure } from "../../../lib/cli/failure.ts";
+import { toName } from "../../../lib/protocol/records/name.ts";
 import { inlineBytesMax } from "../../../lib/ring/file_record.ts";
 import { openDiskStore } from "../../../lib/storage/disk/open_disk_store.ts";
 import { KnownHashes } from "../../../lib/sync/folder/known_hashes.ts";
@@ -19,8 +20,8 @@ testInDirectory("findLocalFiles() names a file by the last part of its path, or 
   await Deno.writeTextFile(`${folder}/a.txt`, "12345");
   const path = `${folder}/a.txt`;
   const file = { path, size: 5, isOwnerOnly: false };
-  assertEquals((await findLocalFiles([path])).files, [{ ...file, name: "a.txt" }]);
-  assertEquals((await findLocalFiles([path], { name: "b" })).files, [{ ...file, name: "b" }]);
+  assertEquals((await findLocalFiles([path])).files, [{ ...file, name: toName("a.txt") }]);
+  assertEquals((await findLocalFiles([path], { name: "b" })).files, [{ ...file, name: toName("b") }]);
 });
 
 testInDirectory("findLocalFiles() finds every file in a folder, in order", async (folder) => {

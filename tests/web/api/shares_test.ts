@@ -324,10 +324,10 @@ Deno.test("servers that do not know additions and ends refuse such keys", () => 
   assertEquals(JSON.parse(encodeKey(key)).version, 1);
   const limited = { ...key, add: ["inbox/"], until: 1_800_000_000_000 };
   assertEquals(JSON.parse(encodeKey(limited)).version, 2);
-  assertEquals(decodeKey("ada", encodeKey(limited)), { name: "ada", ...limited });
+  assertEquals<unknown>(decodeKey("ada", encodeKey(limited)), { name: "ada", ...limited });
   for (const later of [{ ...limited, bytes: 5 }, { ...key, files: ["a.txt"] }]) {
     assertEquals(JSON.parse(encodeKey(later)).version, 3);
-    assertEquals(decodeKey("ada", encodeKey(later)), { name: "ada", ...later });
+    assertEquals<unknown>(decodeKey("ada", encodeKey(later)), { name: "ada", ...later });
   }
 });
 
@@ -336,7 +336,7 @@ Deno.test("servers that would give more refuse a link that looks and adds, or wr
   for (const rights of [{ read: ["a/"], add: ["a/"] }, { write: ["a/"], bytes: 5 }]) {
     const text = encodeKey({ ...key, ...rights });
     assertEquals(JSON.parse(text).version, 4);
-    assertEquals(decodeKey("ada", text), { name: "ada", ...key, ...rights });
+    assertEquals<unknown>(decodeKey("ada", text), { name: "ada", ...key, ...rights });
   }
 });
 

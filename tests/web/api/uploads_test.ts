@@ -11,6 +11,7 @@ import { makeUploadId } from "../../../lib/files/uploads/parts.ts";
 import { sweepUploads } from "../../../lib/files/uploads/resumable.ts";
 import { createKey, keyFileOf } from "../../../lib/protocol/internal_files/access_key.ts";
 import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
+import { toName } from "../../../lib/protocol/records/name.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { FakeBackend } from "../fake_backend.ts";
@@ -51,7 +52,7 @@ Deno.test("only a client that knows the ID of an upload of S3 lists its parts", 
   const backend = new FakeBackend();
   const folder = `${internalNames.parts}${makeUploadId()}/`;
   backend.put(`${folder}00001`, "private");
-  const { key, body } = createKey({ name: "ada", read: [], write: ["a/"] });
+  const { key, body } = createKey({ name: "ada", read: [], write: [toName("a/")] });
   const [record, secret] = [backend.put(keyFileOf("ada"), body), new Secret(Secret.generate())];
   const views = [visibleFiles(backend, () => true), keyFiles(backend, new Key({ key, record, secret }, backend))];
   for (const files of views) {

@@ -20,6 +20,7 @@ import {
   parseBucketLocation,
 } from "../../../protocol/internal_files/mount.ts";
 import { internalNames } from "../../../protocol/internal_files/names.ts";
+import { toName } from "../../../protocol/records/name.ts";
 import type { StoreHabits } from "../../../protocol/requests.ts";
 import type { Secret } from "../../../protocol/wire/secret.ts";
 import { mountsMax } from "../../../protocol/wire/status_messages.ts";
@@ -108,7 +109,7 @@ function wantedIn(given: GivenFlags): Wanted | undefined {
     throw given.error("Name a folder and a bucket: ring mount films/ s3://HOST/BUCKET");
   }
   if (name.includes("://")) throw given.error("Name the folder first: ring mount films/ s3://HOST/BUCKET");
-  const folder = readRingFolder(new FlagValue("the folder", { texts: [name], command: "ring mount" }));
+  const folder = toName(readRingFolder(new FlagValue("the folder", { texts: [name], command: "ring mount" })));
   if (folder === "") throw given.error("Only a folder can be mounted, not all files of the ring");
   try {
     return { folder, location: parseBucketLocation(address) };

@@ -307,7 +307,7 @@ async function hasNewFolder(
   }
   const marker = markerNameOf(folder);
   for await (const { name: found, stamp } of client.list(marker)) {
-    const below = found.normalize().slice(marker.length);
+    const below = found.slice(marker.length);
     if (/^(\/|$)/.test(below) && state.findFolder(name + below)?.stamp !== stamp) return true;
   }
   return false;

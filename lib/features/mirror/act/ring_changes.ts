@@ -10,7 +10,7 @@ import { ChangedError, RingError } from "../../../client/ring_error.ts";
 import { optional } from "../../../protocol/field.ts";
 import { conflictText } from "../../../protocol/records/command_kind.ts";
 import { isFromGuest } from "../../../protocol/records/guest_files.ts";
-import { foldersOf, isHeadersFile, namesText, parentOf } from "../../../protocol/records/name.ts";
+import { foldersOf, isHeadersFile, namesText, parentOf, toName } from "../../../protocol/records/name.ts";
 import { databaseOf, filesOfDatabase, isLog } from "../../../file_kinds/sqlite_files.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { countText, numberText, sizeText } from "../../../runtime/counts.ts";
@@ -513,6 +513,7 @@ async function isPlain(client: RingClient, name: string): Promise<boolean> {
   // The places leave out the passwords of a `_headers` beside the file.
   const readers = new ReaderMap();
   await client.list(name, { readers }).next();
-  return record?.name.normalize() === name && !isFromGuest(record) && readers.files.get(name) !== "password" &&
-    !places.values().some((place) => name.startsWith(place.normalize()));
+  return record !== undefined && toName(record.name) === name && !isFromGuest(record) &&
+    readers.files.get(name) !== "password" &&
+    !places.values().some((place) => name.startsWith(toName(place)));
 }

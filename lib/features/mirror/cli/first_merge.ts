@@ -1,5 +1,5 @@
 /** The question before a first start merges two folders that both have files: they may be those of two people. */
-import { isInternalFile, printable } from "../../../protocol/records/name.ts";
+import { isInternalFile, pathBelow, printable, toName } from "../../../protocol/records/name.ts";
 import { countText, numberText } from "../../../runtime/counts.ts";
 import { ignoring } from "../../../runtime/errors.ts";
 import { Selection } from "../../../sync/folder/selection.ts";
@@ -26,9 +26,7 @@ export async function confirmMerge(
   const here = new Set(filesBelow("", { root: folder, selection }));
   if (here.size === 0) return;
   const records = await context.ask((client) => Array.fromAsync(client.list(prefix)));
-  const there = records.filter(({ name }) => !isInternalFile(name)).map(({ name }) =>
-    name.normalize().slice(prefix.normalize().length)
-  );
+  const there = records.filter(({ name }) => !isInternalFile(name)).map(({ name }) => toName(pathBelow(name, prefix)));
   if (there.length === 0) return;
   const files = (count: number) => countText(count, "file");
   const place = prefix === "" ? "the ring" : `the folder ${printable(prefix)} of the ring`;
@@ -50,7 +48,7 @@ function* filesBelow(folder: string, options: { root: string; selection: Selecti
     const name = folder + entry.name + (entry.isDirectory ? "/" : "");
     if (options.selection.reasonForName(name) !== undefined) continue;
     if (entry.isDirectory) yield* filesBelow(name, options);
-    else if (entry.isFile) yield name.normalize();
+    else if (entry.isFile) yield toName(name);
   }
 }
 

@@ -11,7 +11,7 @@ import type { RingClient } from "../../../client/client.ts";
 import { isClosing } from "../../../protocol/internal_files/marker.ts";
 import { isConflictCopy, originalOf } from "../../../file_kinds/excluded_names.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
-import { foldersOf, isWithin } from "../../../protocol/records/name.ts";
+import { foldersOf, isWithin, toName } from "../../../protocol/records/name.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { ignoring } from "../../../runtime/errors.ts";
 import { planAccess } from "../../../sync/access/access_plan.ts";
@@ -169,8 +169,8 @@ async function hasPrivate(names: readonly string[], parts: MirrorParts): Promise
   const act = async (client: RingClient, name: string) => {
     const [inRing, places] = [ring.nameInRing(name), new Set<string>()];
     const { value: record } = await client.list(inRing, { places, tombstones: true }).next();
-    return (record?.name.normalize() === inRing && factOf(record, "acl") === "private") ||
-      places.values().some((place) => isWithin(inRing, place.normalize()));
+    return (record !== undefined && toName(record.name) === inRing && factOf(record, "acl") === "private") ||
+      places.values().some((place) => isWithin(inRing, toName(place)));
   };
   return (await Array.fromAsync(remote.each(names, { act }))).includes(true);
 }

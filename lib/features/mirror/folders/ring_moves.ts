@@ -8,7 +8,7 @@ import { effectOf } from "../../../files/versions/place_end.ts";
 import { commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
 import { movedTo } from "../../../protocol/records/move.ts";
-import { foldersOf, foldersOfAll, parentOf } from "../../../protocol/records/name.ts";
+import { foldersOf, foldersOfAll, parentOf, toName } from "../../../protocol/records/name.ts";
 import { originOf } from "../../../protocol/records/origin.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
@@ -77,8 +77,8 @@ function inOrder(candidates: readonly Candidate[]): readonly Candidate[] {
 
 /** The name in the mirrored folder to which a tombstone says that its file has moved. */
 export function findNewName(deletion: FileRecord, { ring }: Pick<MirrorParts, "ring">): string | undefined {
-  const name = movedTo(deletion)?.normalize();
-  return name?.startsWith(ring.nameInRing("")) ? ring.localName({ name }) : undefined;
+  const name = movedTo(deletion);
+  return name !== undefined && toName(name).startsWith(ring.nameInRing("")) ? ring.localName({ name }) : undefined;
 }
 
 /** As {@linkcode findNewName}, but also follows the later renames of that folder. */

@@ -5,7 +5,7 @@
  * name in two encodings, these are twins. Neither is mirrored: either could replace the other, or seem to delete its
  * files.
  */
-import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
+import { foldersOf, parentOf, toName } from "../../../protocol/records/name.ts";
 import { ignoring } from "../../../runtime/errors.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { infoOf } from "../../../sync/folder/folder_survey.ts";
@@ -239,7 +239,7 @@ export class LocalTree {
   }
 
   #nameIn(prefix: string, part: string): string {
-    const composed = part.normalize();
+    const composed = toName(part);
     const name = prefix + composed;
     if (composed !== part) this.#spellings.getOrInsert(name, new Set()).add(part);
     if (this.#spellings.has(name)) this.#chooseSpelling(name);

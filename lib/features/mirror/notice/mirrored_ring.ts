@@ -11,7 +11,7 @@ import { RingError } from "../../../client/ring_error.ts";
 import { markerNameOf } from "../../../protocol/internal_files/marker.ts";
 import { internalNames } from "../../../protocol/internal_files/names.ts";
 import { factOf, withFacts } from "../../../protocol/records/facts.ts";
-import { isInternalFile, nameError, namesText } from "../../../protocol/records/name.ts";
+import { isInternalFile, nameError, namesText, toName } from "../../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../../protocol/requests.ts";
 import { SharedTexts } from "../../../protocol/wire/shared_texts.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
@@ -101,7 +101,7 @@ export class MirroredRing {
     this.#alarm = alarm;
     this.#clock = clock;
     this.#notes = notes;
-    this.#prefix = prefix.normalize();
+    this.#prefix = toName(prefix);
     this.#state = state;
   }
 
@@ -502,7 +502,7 @@ export class MirroredRing {
 
   /** The name of a file of the ring in the folder. */
   localName({ name }: Pick<FileRecord, "name">): string {
-    return name.normalize().slice(this.#prefix.length);
+    return toName(name).slice(this.#prefix.length);
   }
 
   /** Notes a record that the server has not reported as a change. */

@@ -2,7 +2,7 @@
 import { ReaderMap } from "../../../client/reader_map.ts";
 import { ruleBytesMax } from "../../../files/site/path_table.ts";
 import { isPublished } from "../../../protocol/internal_files/privacy.ts";
-import { folderAbove, foldersOf, isHeadersFile, namesText, parentOf } from "../../../protocol/records/name.ts";
+import { folderAbove, foldersOf, isHeadersFile, namesText, parentOf, toName } from "../../../protocol/records/name.ts";
 import { emptySha256 } from "../../../ring/file_record.ts";
 import {
   askBeforeRules,
@@ -39,7 +39,7 @@ async function hasMoreReaders(
   { parts, isSent }: { parts: MirrorParts; isSent: boolean },
 ): Promise<boolean> {
   const { remote, ring, place } = parts;
-  const inRing = (folder: string) => ring.nameInRing(`${folder}/`).normalize();
+  const inRing = (folder: string) => ring.nameInRing(`${folder}/`);
   const [from, to, readers] = [inRing(renaming.from), inRing(renaming.to), new ReaderMap()];
   for (const folder of [from, to]) await remote.ask((client) => client.list(folder, { readers }).next());
   const findGains = async (folder: string) => {
@@ -133,7 +133,7 @@ function moveOf({ from, to }: Renaming, { sha256, size } = { sha256: emptySha256
  * Names the new files that a mirror of the whole ring has published, as a local folder has the name of a public one.
  */
 export async function tellAdded(done: readonly RingStep[], { remote, place, report }: MirrorParts): Promise<void> {
-  const added = done.filter(isAddition).map(({ name }) => name.normalize()).filter((name) => name.includes("/"));
+  const added = done.filter(isAddition).map(({ name }) => name).filter((name) => name.includes("/"));
   if (place.prefix !== "" || added.length === 0) return;
   const status = await remote.status();
   if (status.site === undefined) return;
@@ -146,7 +146,7 @@ export function tellIgnoredLines(done: readonly RingStep[], { place, tree, repor
   for (const { name } of place.isPrivate ? [] : done.filter((step) => step.type === "put" && isRuleFile(step))) {
     const size = tree.findFacts(name)?.size ?? 0;
     const bytes = size > ruleBytesMax ? undefined : readFile(tree.pathOf(name));
-    for (const line of ignoredLinesIn({ path: name, name, size }, bytes)) report.warn(line);
+    for (const line of ignoredLinesIn({ path: name, name: toName(name), size }, bytes)) report.warn(line);
   }
 }
 

@@ -6,7 +6,7 @@
  * than this check, the ring is recognized by a version of a file that the folder has had.
  */
 import type { RingClient } from "../../../client/client.ts";
-import { quotePath } from "../../../protocol/records/name.ts";
+import { pathBelow, quotePath, toName } from "../../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../../protocol/requests.ts";
 import { type Address, localAddressOf } from "../../../ring/address.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
@@ -85,8 +85,7 @@ export async function checkRing(client: RingClient, check: RingCheck): Promise<"
 
 /** Whether the ring has one of the versions in the state. No other ring has a file with the same name and stamp. */
 async function hasSyncedVersion(client: RingClient, { prefix, state }: RingCheck): Promise<boolean> {
-  const isSynced = ({ name, stamp }: FileRecord) =>
-    state.find(name.normalize().slice(prefix.normalize().length))?.stamp === stamp;
+  const isSynced = ({ name, stamp }: FileRecord) => state.find(toName(pathBelow(name, prefix)))?.stamp === stamp;
   for await (const record of client.list(prefix, { tombstones: true })) {
     if (isSynced(record)) return true;
   }

@@ -14,7 +14,7 @@ import { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
 import { RingError } from "../../../client/ring_error.ts";
 import { markerLine } from "../../../protocol/internal_files/marker.ts";
-import { isInternalFile, nameError, quotePath } from "../../../protocol/records/name.ts";
+import { isInternalFile, nameError, quotePath, toName } from "../../../protocol/records/name.ts";
 import type { StatusAnswer, Visitors } from "../../../protocol/requests.ts";
 import { reportKeys } from "../../../sync/access/readers_report.ts";
 import { isInSite } from "../../../sync/deploy/spared_files.ts";
@@ -67,7 +67,7 @@ export function choosePlace(
   { folder, from, isPrivate: isAsked }: WantedPlace,
   { before, hasSecret }: { readonly before: MirroredPlace | undefined; readonly hasSecret: boolean },
 ): MirroredPlace {
-  const name = basename(resolve(folder)).normalize();
+  const name = toName(basename(resolve(folder)));
   const own = nameError(name) === undefined && !isInternalFile(`${name}/`) ? `${name}/` : undefined;
   const isPrivate = isAsked || (before?.isPrivate ?? (hasSecret && from === undefined));
   // A mirror of the whole ring cannot become a private one.
@@ -77,7 +77,7 @@ export function choosePlace(
     throw new LocalError("A private mirror needs a folder of the ring: add --to NAME/ --private");
   }
   assertSamePlace(folder, { before, prefix });
-  return { prefix, isPrivate };
+  return { prefix: toName(prefix), isPrivate };
 }
 
 /**
@@ -89,7 +89,7 @@ export function assertSamePlace(
   folder: string,
   { before, prefix }: { readonly before: MirroredPlace | undefined; readonly prefix: string },
 ): void {
-  if (before === undefined || before.prefix.normalize() === prefix.normalize()) return;
+  if (before === undefined || toName(before.prefix) === toName(prefix)) return;
   throw new LocalError(
     `${quotePath(folder)} is a mirror of ${before.prefix || "/"}: use another local folder for ${prefix || "/"}`,
   );
@@ -141,11 +141,11 @@ export async function preparePlace(
     } else if (needsMarker && !dryRun && prefix !== "") await claimFolder(client, prefix, { mirrored: true });
     const readers = new ReaderMap();
     await client.list(prefix, { readers }).next();
-    const visitors = readers.places.get(prefix.normalize());
+    const visitors = readers.places.get(prefix);
     if (isPrivate) {
       const text = visitors === undefined ? "" : visitorTexts[visitors];
       context.remark(`${folder} is the private folder ${prefix} of the ring${text}`);
-      reportKeys(context, { readers, names: [prefix.normalize()] });
+      reportKeys(context, { readers, names: [prefix] });
     } else if ((visitors ?? "everybody") === "everybody" && (await findPublic(client, [prefix])).length > 0) {
       const url = urlOf(prefix, status);
       const remedy = prefix === "" || status.site !== undefined
@@ -187,7 +187,7 @@ export async function keepPrivate(
 /** Whether a folder has files and is public, or contains such a folder that a private ring has published. */
 async function hasPublicFiles(client: RingClient, prefix: string): Promise<boolean> {
   const { published = [] } = await client.status();
-  const inside = published.filter((place) => place.startsWith(prefix.normalize()));
+  const inside = published.filter((place) => place.startsWith(prefix));
   for (const place of await findPublic(client, [prefix, ...inside])) {
     if (!(await client.list(place).next()).done) return true;
   }

@@ -3,7 +3,7 @@
  * the private files of the other, and two mirrors of one place would copy it into itself without end.
  */
 import { dirname, relative, resolve } from "node:path";
-import { foldersAbove, quotePath, quoteText } from "../../../protocol/records/name.ts";
+import { foldersAbove, quotePath, quoteText, toName } from "../../../protocol/records/name.ts";
 import { ignoring } from "../../../runtime/errors.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { ignoreFileName } from "../../../sync/folder/excluded_files.ts";
@@ -30,7 +30,7 @@ export async function assertNotNested(folder: string): Promise<void> {
   for (let outer = root; outer !== dirname(outer);) {
     outer = dirname(outer);
     if (!isMirror(outer)) continue;
-    const name = `${system.portablePath(relative(outer, root)).normalize()}/`;
+    const name = `${toName(system.portablePath(relative(outer, root)))}/`;
     const selection = await readSelection(outer);
     if (foldersAbove(name).some((part) => selection.isIgnored(part))) continue;
     throw refusal(`is inside the mirror ${quotePath(outer)}`, { outer, name });
@@ -51,7 +51,7 @@ function findInner(root: string, { folder, selection }: { folder: string; select
   const entries = ignoring(unreadable, () => [...Deno.readDirSync(`${root}/${folder}`)]) ?? [];
   for (const entry of entries.filter(({ isDirectory }) => isDirectory)) {
     const name = `${folder}${entry.name}/`;
-    if (selection.reasonForName(name.normalize()) !== undefined) continue;
+    if (selection.reasonForName(name) !== undefined) continue;
     const found = isMirror(`${root}/${name}`) ? name : findInner(root, { folder: name, selection });
     if (found !== undefined) return found;
   }

@@ -192,7 +192,7 @@ function cursorOf({ made, id }: ListedPreview): string {
 }
 
 function isWanted(folder: string, { prefix, key }: { prefix: string; key: KeyRights | undefined }): boolean {
-  return folder.normalize().startsWith(prefix.normalize()) && mayDeploy(key, folder);
+  return folder.startsWith(prefix) && mayDeploy(key, folder);
 }
 
 function mayDeploy(key: KeyRights | undefined, folder: string): boolean {

@@ -14,7 +14,7 @@ import { haveSameContent } from "../../../files/versions/past_steps.ts";
 import { isPurgedByName } from "../../../files/versions/version_requests.ts";
 import { unlessUnlisted, walk } from "../../../files/walk.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
-import { foldersOf } from "../../../protocol/records/name.ts";
+import { decomposed, foldersOf, isName, toName } from "../../../protocol/records/name.ts";
 import { deployDepthOf } from "../../../protocol/records/origin.ts";
 import type { CountedFiles } from "../../../protocol/requests.ts";
 import { type FileRecord, pageRecordsMax, purgedFolder } from "../../../ring/file_record.ts";
@@ -35,10 +35,10 @@ export async function* historiesIn(backend: Files, folder: string): AsyncGenerat
   const marks = new Map((await unlessUnlisted(listing))?.map((mark) => [mark.name.slice(purgedFolder.length), mark]));
   for await (const [name, records] of recordsIn(backend.past, folder)) {
     yield { name, records, mark: marks.get(name) };
-    marks.delete(name.normalize());
-    marks.delete(name.normalize("NFD"));
+    marks.delete(toName(name));
+    marks.delete(decomposed(name));
   }
-  for (const [name, mark] of marks) if (name === name.normalize()) yield { name, records: [], mark };
+  for (const [name, mark] of marks) if (isName(name)) yield { name, records: [], mark };
 }
 
 /** The names without a version at the time of a deploy: those that it had, and those that it may have had. */

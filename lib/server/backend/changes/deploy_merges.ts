@@ -70,7 +70,7 @@ export class DeployMerges implements Job {
 
   /** Merges a folder before a client deploys it: that client may have compared it without the files of the loser. */
   async settle(name: string): Promise<void> {
-    const folder = this.#findOpen().find(({ heads }) => heads[1]?.folder === name.normalize());
+    const folder = this.#findOpen().find(({ heads }) => heads[1]?.folder === name);
     if (folder && this.#backend.server.isCurrent && !this.#ended.has(folder.key)) await this.#merge(folder);
   }
 

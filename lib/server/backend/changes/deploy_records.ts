@@ -90,7 +90,7 @@ export class DeployRecords {
 
   /** The lines that record the change of the current client, if that deploys a site, and that delete expired records. */
   async linesFor(deploy: PlannedDeploy, change: readonly ListedFile[]): Promise<readonly ListedFile[]> {
-    const [backend, folder, requester] = [this.#backend, deploy.folder.normalize(), currentRequester()];
+    const [backend, folder, requester] = [this.#backend, deploy.folder, currentRequester()];
     const kind = commandKindOf(requester ?? {});
     if (deploy.keeps || (kind.type !== "deploy" && kind.type !== "undo")) return [];
     const ring = { status: backend.status(), look: (name: string) => backend.look(name) };
@@ -119,14 +119,13 @@ export class DeployRecords {
     const [depth, changed] = [foldersOf(prefix).length, new Set<string>()];
     let count = 0;
     await forEachInTurns(change, (line) => {
-      const name = line.name.normalize();
-      changed.add(name);
-      if (line.sha256 !== undefined && name.startsWith(prefix) && deployDepthOf(line) === depth) count++;
+      changed.add(line.name);
+      if (line.sha256 !== undefined && line.name.startsWith(prefix) && deployDepthOf(line) === depth) count++;
     });
     // A site at the top may lie beside very many other files.
     const files = prefix === "" ? { list: (query: ListQuery) => this.#listMarked(query) } : this.#backend;
     for await (const file of walk(files, { prefix, limit: pageRecordsMax })) {
-      if (deployDepthOf(file) === depth && !changed.has(file.name.normalize())) count++;
+      if (deployDepthOf(file) === depth && !changed.has(file.name)) count++;
     }
     return count;
   }

@@ -71,5 +71,5 @@ export class PreviewEnds {
 }
 
 function fileOf({ list, facts: { folder = "", name } }: FoundPreview): string {
-  return internalNames.previewEnds + (name === undefined ? list.sha256 : hash("sha256", folder.normalize() + name));
+  return internalNames.previewEnds + (name === undefined ? list.sha256 : hash("sha256", folder + name));
 }

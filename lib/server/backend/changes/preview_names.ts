@@ -19,7 +19,7 @@ export async function namePreview(
   backend: Files,
   { folder, name, list }: Readonly<Record<"folder" | "name" | "list", string>>,
 ): Promise<Refused | undefined> {
-  const file = `${internalNames.previewNames}${name}/${hash("sha256", folder.normalize()).slice(0, 16)}`;
+  const file = `${internalNames.previewNames}${name}/${hash("sha256", folder).slice(0, 16)}`;
   const [last] = await listOrEmpty(backend, { prefix: file, limit: 1 });
   const alias = (last && factOf(last, "preview")?.alias) ?? `${name}-${randomId()}`;
   const put = await receiveBytes(backend, file);

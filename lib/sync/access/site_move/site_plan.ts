@@ -33,6 +33,7 @@ import {
   namesText,
   quotePath,
   quoteText,
+  toName,
   topOf,
 } from "../../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../../protocol/records/origin.ts";
@@ -158,7 +159,7 @@ export function openFolderTest({ privacy, markers }: RingSurvey): (folder: strin
 
 /** The folder that a marker stands for. */
 export function folderOfMarker({ name }: FileRecord): string {
-  return placeOf(name)?.normalize() ?? "";
+  return placeOf(name) ?? "";
 }
 
 function closedFolders({ markers }: RingSurvey): readonly string[] {
@@ -175,7 +176,7 @@ function findUsedFolders(
   { byTop, isShown }: { readonly byTop: ReadonlyMap<string, readonly SurveyedFile[]>; readonly isShown: boolean },
 ): readonly UsedFolder[] {
   const of = (user: UsedFolder["user"], folders: readonly string[]) =>
-    folders.filter(isFolderName).map((folder) => ({ folder: folder.normalize(), user }));
+    folders.filter(isFolderName).map((folder) => ({ folder, user }));
   const topsWith = (test: (file: SurveyedFile) => boolean) =>
     [...byTop].filter(([, files]) => files.some(test)).map(([top]) => top);
   const deployed = new Set(topsWith(({ record }) => putByOf(record) === "sync"));
@@ -383,7 +384,7 @@ export interface WayBack {
 export function planWayBack({ privacy, files, markers, mounts }: SiteRing): WayBack {
   const isOpen = ({ name }: { readonly name: string }) => isPublished(privacy, name);
   const names = [
-    ...files.map(({ name }) => name.normalize()),
+    ...files.map(({ name }) => toName(name)),
     ...markers.filter(({ deleted }) => !deleted).map(folderOfMarker),
     ...mounts,
   ];

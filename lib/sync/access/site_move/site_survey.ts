@@ -10,7 +10,7 @@ import { internalNames } from "../../../protocol/internal_files/names.ts";
 import { siteFolderOf } from "../../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
 import { isFromGuest } from "../../../protocol/records/guest_files.ts";
-import { folderAbove, isHeadersFile } from "../../../protocol/records/name.ts";
+import { folderAbove, isHeadersFile, toName } from "../../../protocol/records/name.ts";
 import type { SiteAddress, StatusAnswer } from "../../../protocol/requests.ts";
 import { localAddressOf } from "../../../ring/address.ts";
 import { isLive } from "../../../ring/membership/member.ts";
@@ -45,8 +45,7 @@ export async function askDomains(remote: Remote, status: StatusAnswer): Promise<
     );
   });
   const asked = [status, ...answers].flatMap(({ sites = [] }) => sites.filter(({ folder }) => folder !== ""));
-  const all = [...asked, ...known.flatMap(({ domains = [] }) => domains)];
-  return all.map(({ url, folder }) => ({ url, folder: folder.normalize() }));
+  return [...asked, ...known.flatMap(({ domains = [] }) => domains)].map(({ url, folder }) => ({ url, folder }));
 }
 
 /**
@@ -71,7 +70,7 @@ export async function surveyRing(
     throw new LocalError("There are too many keys and share links to check: remove some that `ring key list` shows");
   }
   const files = listed.flat().map((record) => {
-    const name = record.name.normalize();
+    const name = toName(record.name);
     return { name, record, visitors: readers.files.get(name) ?? "nobody" };
   });
   const headers = new Map<string, SiteHeaders>();
