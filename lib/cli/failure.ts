@@ -1,7 +1,9 @@
 /** Turns an error into a sentence for the user and an exit code. */
 import { RingError } from "../client/ring_error.ts";
+import { type Coded, codeOfError, pickCode } from "../protocol/codes.ts";
 import { logger, logsJson, logsToJournal } from "../runtime/log.ts";
 import { flagAdvice, isPlainBuild, readVariable } from "../runtime/permissions.ts";
+import { parsePermissionError } from "../runtime/system_faults.ts";
 import { ServerError } from "../server/options.ts";
 import { StoreFullError, StoreOpenError } from "../storage/store.ts";
 import type { ExcludedFile } from "../sync/folder/excluded_files.ts";
@@ -11,7 +13,7 @@ import { isOn } from "./flags/variables.ts";
 import { OutputClosedError, printLine, printNote } from "./output.ts";
 
 /** A failure, as the user sees it. */
-export interface Failure {
+export interface Failure extends Coded {
   /** A word for programs, in the output of `--json`. */
   readonly kind: string;
   /** One sentence. */
@@ -56,11 +58,11 @@ export function describeFailure(error: unknown): Failure {
     return { kind: "usage", message, exitCode: exitCode.usage };
   }
   if (error instanceof RingError || error instanceof ServerError) {
-    return { kind: error.kind, message: error.message, exitCode: exitCodes[error.kind] };
+    return { kind: error.kind, message: error.message, exitCode: exitCodes[error.kind], ...codeOfError(error) };
   }
   const isExpected = [LocalError, StoreFullError, StoreOpenError].some((expected) => error instanceof expected);
   if (error instanceof Error && isExpected) {
-    return { kind: "failed", message: error.message, exitCode: exitCode.failed };
+    return { kind: "failed", message: error.message, exitCode: exitCode.failed, ...codeOfError(error) };
   }
   const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
   return {
@@ -104,8 +106,8 @@ export function asksFor(args: readonly string[], name: "json" | "verbose"): bool
 }
 
 /** A failure in the output of `--json`. */
-export function failureJson({ kind, message, exitCode }: Failure): Record<string, unknown> {
-  return { kind, message, exitCode };
+export function failureJson({ kind, message, exitCode, ...rest }: Failure): Record<string, unknown> {
+  return { kind, message, exitCode, ...pickCode(rest) };
 }
 
 /** The result of a command that has run to its end, and has failed for this reason. */
@@ -116,10 +118,7 @@ export function failedOutcome(json: Record<string, unknown>, message: string) {
 
 /** Explains a permission that this program does not have, and how to get it. */
 function permissionText(refused: Error): string {
-  const [, name = "a", target] =
-    /^Requires (\w+) access(?: to (.+?))?(?:, run again|, specify the required|; add --allow-|$)/.exec(
-      refused.message,
-    ) ?? [];
+  const { name = "a", target } = parsePermissionError(refused);
   if (name === "all") return `Cannot use ${target}: ring may not access system paths such as /dev, /proc and /sys`;
   const unquoted = target?.replaceAll('"', "");
   if (name === "net" && unquoted !== undefined) return refusedHostText(unquoted);

@@ -1,7 +1,8 @@
 /** Lets an upload go on when its server restarts: at another server, or at the same one when it is back. */
+import { hasCode } from "../protocol/codes.ts";
 import { systemClock } from "../runtime/clock.ts";
 import type { RingClient } from "./client.ts";
-import { isUnavailable, RingError, StoppingError } from "./ring_error.ts";
+import { isUnavailable, RingError } from "./ring_error.ts";
 
 /** How long a command waits for a server, in milliseconds. A restart takes a few seconds. */
 export const restartMsMax = 15_000;
@@ -47,7 +48,7 @@ export class Restarts {
       try {
         return await request(client);
       } catch (error) {
-        if (error instanceof StoppingError) client.close();
+        if (error instanceof RingError && hasCode(error, "stopping")) client.close();
         deadline ??= performance.now() + restartMsMax;
         const isSafe = isUnavailable(error) || (isIdempotent && error instanceof RingError && error.kind === "unknown");
         if (!client.closed || !isSafe || performance.now() >= deadline) throw error;

@@ -1,4 +1,5 @@
 /** The errors of the client library. */
+import { type Coded, CodedError, codeOfError } from "../protocol/codes.ts";
 import type { RefusedFile } from "../protocol/requests.ts";
 
 /** The kinds of errors that a caller can distinguish. */
@@ -16,11 +17,17 @@ export type RingErrorKind =
   /** The connection broke, or the ring timed out (504), during a write. The write may have been stored or not. */
   | "unknown";
 
+/** The details of a {@linkcode RingError}. Without a `code`, it has that of its `cause`. */
+type RingErrorOptions = ErrorOptions & Coded & { readonly reason?: string };
+
 /** A request failed. The message is one sentence. */
-export class RingError extends Error {
+export class RingError extends CodedError {
   override readonly name = "RingError";
-  constructor(readonly kind: RingErrorKind, message: string, options?: ErrorOptions) {
-    super(message, options);
+  /** The part of the message that is the same for all requests and files. */
+  readonly reason: string;
+  constructor(readonly kind: RingErrorKind, message: string, options: RingErrorOptions = {}) {
+    super(message, { ...codeOfError(options.cause), ...options });
+    this.reason = options.reason ?? message;
   }
 }
 
@@ -35,32 +42,16 @@ export class ChangedError extends RingError {
 /** A change of many files was not made, as some of them cannot be changed. */
 export class RefusedError extends RingError {
   /** `refused` has the first of these files. */
-  constructor(kind: RingErrorKind, message: string, readonly refused: readonly RefusedFile[]) {
-    super(kind, message);
+  constructor(error: RingError, readonly refused: readonly RefusedFile[]) {
+    super(error.kind, error.message, codeOfError(error));
   }
 }
 
 /** The server is busy with something that it will finish soon. Repeat the request after a moment. */
-export class BusyError extends RingError {
-  constructor(message: string) {
-    super("unavailable", message);
-  }
-}
-
-/** The server is stopping. Another server, or this one after its restart, can handle the request. */
-export class StoppingError extends RingError {
-  constructor(message: string) {
-    super("unavailable", message);
-  }
-}
+export class BusyError extends RingError {}
 
 /** The server has no space for a file. */
-export class NoSpaceError extends RingError {
-  /** `reason` is the part of the message that is the same for all files. */
-  constructor(message: string, readonly reason = message) {
-    super("failed", message);
-  }
-}
+export class NoSpaceError extends RingError {}
 
 /** Whether a request has failed, has written nothing, and may succeed later. */
 export function isUnavailable(error: unknown): boolean {
@@ -102,8 +93,4 @@ export const kindsByStatus: Readonly<Record<number, RingErrorKind>> = {
 };
 
 /** The server makes no plan for an undo or a restore in its present state, as while it still fetches versions. */
-export class PlanConflictError extends RingError {
-  constructor(message: string) {
-    super("failed", message);
-  }
-}
+export class PlanConflictError extends RingError {}

@@ -1,8 +1,9 @@
 /** Finds a file. {@linkcode lookHere} decides whether this server can answer from its disk, or has to ask others. */
+import { pickCode } from "../protocol/codes.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import type { FileRequest } from "../ring/step.ts";
 import type { BodyReader } from "../storage/store.ts";
-import type { Files, NameOptions } from "./backend.ts";
+import type { Files, NameOptions, Refusal } from "./backend.ts";
 import { type ClientFile, recordIn } from "./client_file.ts";
 import { ResourceError } from "./problem.ts";
 
@@ -42,7 +43,7 @@ export type Found =
   }
   | { readonly outcome: "missing" }
   /** No server could tell whether the file exists. */
-  | { readonly outcome: "unknown"; readonly status: number; readonly error: string };
+  | ({ readonly outcome: "unknown" } & Refusal);
 
 /** Finds the newest record of a name, wherever it is. */
 export async function findRecord(
@@ -73,7 +74,7 @@ export async function findFile(
   options?: LookOptions,
 ): Promise<ClientFile | undefined> {
   const found = await findRecord(backend, name, options);
-  if (found.outcome === "unknown") throw new ResourceError(found.status, found.error);
+  if (found.outcome === "unknown") throw new ResourceError(found.status, found.error, found);
   return found.outcome === "found" ? found.record : undefined;
 }
 
@@ -91,7 +92,7 @@ export async function askRing(
   }
   body?.close();
   if (status === 404) return { outcome: "missing" };
-  return { outcome: "unknown", status: status === 200 ? 503 : status, error };
+  return { outcome: "unknown", status: status === 200 ? 503 : status, error, ...pickCode(answer) };
 }
 
 /** Whether this server's disk has the newest record of a file, as far as it knows. */

@@ -59,7 +59,7 @@ export class InternalFiles {
   async put(name: string, { text = "", ...condition }: { text?: string; replaces?: Stamp } = {}): Promise<void> {
     const ask = await receiveBytes(this.#backend, name, new TextEncoder().encode(text));
     const { answer } = await this.#backend.request({ ...ask, ...condition });
-    if (answer.status >= 300) throw new ResourceError(answer.status, answer.error ?? notWritten);
+    if (answer.status >= 300) throw new ResourceError(answer.status, answer.error ?? notWritten, answer);
   }
 
   /**
@@ -80,7 +80,7 @@ export class InternalFiles {
       throw new ResourceError(503, "Other programs keep changing the locks or properties of this file; try again");
     }
     if ("result" in written || written.answer.status < 300) return;
-    throw new ResourceError(written.answer.status, written.answer.error ?? notWritten);
+    throw new ResourceError(written.answer.status, written.answer.error ?? notWritten, written.answer);
   }
 
   /** The text of a file with its stamp, if there is one. */

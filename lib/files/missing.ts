@@ -6,6 +6,7 @@
  * - A new name whose write has an open outcome is in no list, and may exist.
  * - If this server does not know the names, any folder may have more files than it lists.
  */
+import { explain } from "../protocol/advice.ts";
 import { factOf } from "../protocol/records/facts.ts";
 import { foldersAbove, isInternalFile, quoteText, toName } from "../protocol/records/name.ts";
 import { forEachInTurns } from "../runtime/turn.ts";
@@ -15,12 +16,10 @@ import type { ClientFile } from "./client_file.ts";
 import { ResourceError } from "./problem.ts";
 import { lastCharacter } from "./walk.ts";
 
-const remedy = "Start that server. If it is gone for good, `ring restore --lost` its files from a backup, and " +
-  "`ring forget` it last";
-
-/** The reason to refuse a request that needs all names of a folder, or the absence of a name. */
-export const unknownNames: string =
-  `Files are missing that only a server which is off has, so the lists of this server are incomplete. ${remedy}`;
+/** The refusal of a request that needs all names of a folder, or the absence of a name. */
+export const unknownNames: Refusal = refuse(
+  "Files are missing that only a server which is off has, so the lists of this server are incomplete",
+);
 
 /** A name that ends with a SHA-256, as in a repository of restic. Its lock files refer to no other file. */
 const hashName = /(?<!(?:^|\/)locks\/)(?<=^|\/)[0-9a-f]{64}$/;
@@ -30,24 +29,28 @@ export function refuseMissing(place: string): Refusal {
   const what = place.endsWith("/")
     ? `the missing files of ${quoteText(place)}`
     : `the missing file ${quoteText(place)}`;
-  return { status: 503, error: `Only a server which is off has ${what}. ${remedy}` };
+  return refuse(`Only a server which is off has ${what}`, { path: place });
+}
+
+function refuse(reason: string, args: { path?: string } = {}): Refusal {
+  return { status: 503, ...explain(reason, { code: "missing", args }) };
 }
 
 /** Why a program gets no list of a folder, if this server has started alone. Only a client with a login gets names. */
 export function explainWait(
   { server }: Pick<Files, "server">,
   { folder, hasLogin }: { readonly folder: string; readonly hasLogin: () => boolean },
-): string | undefined {
+): Refusal | undefined {
   const awaited = server.awaitedFor(folder);
   if (awaited.length === 0) return undefined;
   const who = hasLogin() ? awaited.join(" or ") : "another server";
-  return `This server waits for ${who}, which may have run while this one was off. So its lists may be old. ${remedy}`;
+  return refuse(`This server waits for ${who}, which may have run while this one was off. So its lists may be old`);
 }
 
 /** The same as an error. */
 export function missingError(place: string): ResourceError {
-  const { status, error } = refuseMissing(place);
-  return new ResourceError(status, error);
+  const { status, error, ...code } = refuseMissing(place);
+  return new ResourceError(status, error, code);
 }
 
 /** Whether no live server has stored a private file, or the outcome of its last write is open. */
@@ -95,7 +98,7 @@ export function refuseBesideMissing(
 
 /** @throws {ResourceError} 503 if the name {@linkcode isUnknown}. */
 export function assertKnown(backend: Files, name: string): void {
-  if (isUnknown(backend, name)) throw new ResourceError(503, unknownNames);
+  if (isUnknown(backend, name)) throw new ResourceError(503, unknownNames.error, unknownNames);
 }
 
 /** The names of a list. */

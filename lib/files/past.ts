@@ -1,4 +1,5 @@
 /** The older versions of files, as front ends use them. `versions/`, `trash/` and `history/` implement this. */
+import type { Explained } from "../protocol/codes.ts";
 import type { DeletedAnswer, DeletedRequest, HistoryRequest, LogAnswer, PlanAnswer } from "../protocol/requests.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { Turns } from "../runtime/turn.ts";
@@ -41,7 +42,7 @@ export interface Past {
    * Returns why this server cannot say now which older versions there are; `undefined` if it can. Waits for a while
    * until it can.
    */
-  findLack(): Promise<string | undefined>;
+  findLack(): Promise<Explained | undefined>;
   /** All versions since this time are kept, in milliseconds since 1970. */
   keptFrom(): number;
   /** All versions of a file with the current one, tombstones too, the newest first. */

@@ -1,10 +1,11 @@
 /** The answer to a request that fails, as a value and as an error. Each front end sends it in its format. */
+import { type Coded, CodedError, type Explained, pickCode } from "../protocol/codes.ts";
 
 /** Header fields by their names in canonical case; those with the value `undefined` are not sent. */
 export type ReplyFields = Readonly<Record<string, string | undefined>>;
 
 /** An answer that says what went wrong, or where to look instead. */
-export interface Problem {
+export interface Problem extends Coded {
   readonly status: number;
   /** One sentence for the user. */
   readonly detail: string;
@@ -16,9 +17,9 @@ export interface Problem {
 }
 
 /** An error that is sent to the client, with an HTTP status and a message of one sentence. */
-export class StatusError extends Error {
+export class StatusError extends CodedError {
   override readonly name: string = "StatusError";
-  constructor(readonly status: number, message: string, options?: ErrorOptions) {
+  constructor(readonly status: number, message: string, options?: ErrorOptions & Coded) {
     super(message, options);
   }
 }
@@ -33,10 +34,20 @@ export class MountError extends StatusError {
   override readonly name = "MountError";
   constructor(
     message: string,
-    { status = 502, ...options }: ErrorOptions & { readonly status?: number | undefined } = {},
+    { status = 502, ...options }: ErrorOptions & Coded & { readonly status?: number | undefined } = {},
   ) {
     super(status, message, options);
   }
+}
+
+/** A problem or an error as the ring's port sends it. */
+export function asRefusal(failed: Problem | StatusError): { readonly status: number } & Explained {
+  return { status: failed.status, error: "detail" in failed ? failed.detail : failed.message, ...pickCode(failed) };
+}
+
+/** A refusal or an error as HTTP sends it. */
+export function asProblem(failed: ({ readonly status: number } & Explained) | StatusError): Problem {
+  return { status: failed.status, detail: "error" in failed ? failed.error : failed.message, ...pickCode(failed) };
 }
 
 /**

@@ -47,6 +47,9 @@ export interface Ring {
 /** A request has failed. With the kind `unknown`, a write may have been stored or not. */
 export class RingError extends Error {
   readonly kind: "unavailable" | "notFound" | "conflict" | "forbidden" | "failed" | "unknown";
+  /** The reason, for programs, such as `noSpace`. Not every error has one. The manual lists the codes. */
+  readonly code?: string | undefined;
+  readonly args?: Readonly<Record<string, string | number | boolean | undefined>> | undefined;
 }
 
 export function connect(options?: ConnectOptions): Promise<Ring>;

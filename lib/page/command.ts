@@ -5,9 +5,9 @@
 import type { Replies, Undone } from "../protocol/http_replies.ts";
 import { commandId } from "../protocol/records/command_id.ts";
 import { ignoring } from "../runtime/errors.ts";
+import { inPageWords } from "./advice.ts";
 import { logIn } from "./login/log_in.ts";
 import { urlWith } from "./read_json.ts";
-import { inPageWords } from "./reasons.ts";
 /**
  * How many requests run at the same time. The browser allows six connections to a server, and the stream of events
  * needs one.
@@ -98,7 +98,7 @@ export async function changeBack(
       if ("error" in answer) return answer;
       const part: Replies["undo"] = answer.json;
       if (part.refusal !== undefined && ("dry-run" in parameters || part.restored + part.deleted === 0)) {
-        return { error: inPageWords(part.refusal) };
+        return { error: inPageWords(part.refusal, part) };
       }
       for (
         const effect of ["opened", "moved", "edited", "otherPasswords", "restoredFolders", "deletedFolders"] as const
@@ -148,10 +148,7 @@ export async function send(
     }
     const news = reply.headers.get("Ring-Links");
     // In the document, as the parts that are loaded later have copies of this module.
-    if (news !== null) {
-      const sentences = decodeURIComponent(news).split(". ").map((sentence) => inPageWords(sentence));
-      document.body.dataset.news = [takeLinkNews(), ...sentences].join(". ");
-    }
+    if (news !== null) document.body.dataset.news = `${takeLinkNews()}. ${decodeURIComponent(news)}`;
     if (reply.ok) return { reply };
     return { error: reasonIn(reply.status, await reply.text()), status: reply.status };
   } catch (error) {
@@ -172,5 +169,5 @@ export function takeLinkNews(): string {
 export function reasonIn(status: number, text: string): string {
   const problem = ignoring([SyntaxError], () => JSON.parse(text));
   if (problem === undefined) return `the server refused with status ${status}`;
-  return inPageWords(`${problem.detail ?? problem.title ?? status}`);
+  return inPageWords(`${problem.detail ?? problem.title ?? status}`, problem);
 }

@@ -4,6 +4,7 @@
  */
 import type { FileRecord } from "../ring/file_record.ts";
 import type { PlaceAudience } from "./audiences.ts";
+import type { Coded } from "./codes.ts";
 import type { AccessKey } from "./internal_files/access_key.ts";
 import type { MirrorList } from "./internal_files/mirror_list.ts";
 import type { Cover, DatePage, HeldBackPage } from "./photo_replies.ts";
@@ -85,9 +86,11 @@ export interface Replies {
 }
 
 /** A verdict, with the numbers of its files. */
-export type VerdictCounts = Maybe<
-  Record<"opened" | "closed" | "otherPasswords", number> & { refusal: string; gains: readonly Gain[] }
->;
+export type VerdictCounts =
+  & Maybe<
+    Record<"opened" | "closed" | "otherPasswords", number> & { refusal: string; gains: readonly Gain[] }
+  >
+  & Coded;
 
 /** The result of an undo or a restore. `names` are the first of the `kept` files, which could not be taken back. */
 export interface Undone extends VerdictCounts {

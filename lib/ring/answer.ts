@@ -8,8 +8,21 @@ import type { Stamp } from "./stamp.ts";
 /** The condition of a write: it may replace only the record with this stamp; if empty, no file at all. */
 export type Replaceable = Stamp | "";
 
+/** The code of a refusal (`lib/protocol/codes.ts`). The core gives no advice: the server adds that by the code. */
+export interface Coded {
+  readonly code?: string | undefined;
+  readonly args?: Readonly<Record<string, string | number | boolean | undefined>> | undefined;
+  /** The sentence without its advice for the command line; absent if it has none. */
+  readonly summary?: string | undefined;
+}
+
+/** A sentence with its code. */
+export interface Explained extends Coded {
+  readonly error: string;
+}
+
 /** The answer to a request for one file. The body of a GET that is 200 follows it. */
-export interface FileAnswer {
+export interface FileAnswer extends Coded {
   readonly type: "GET" | "PUT" | "DELETE" | "KEEP" | "CHANGE" | "RESTORE" | "PURGE" | "WITHDRAW" | "REPLACED";
   readonly item: string;
   /** 200, 201, 404, 409, 412, 503, 504 or 507, as in HTTP. With 412, the other fields describe the existing file. */
@@ -57,7 +70,7 @@ export interface FileAnswer {
 }
 
 /** A file that cannot be changed. */
-export interface RefusedFile {
+export interface RefusedFile extends Coded {
   readonly item: string;
   readonly status: number;
   /** The reason, in one sentence. */
@@ -74,7 +87,7 @@ export interface UnreachedServer {
 }
 
 /** The answer to a GC. */
-export interface CollectAnswer {
+export interface CollectAnswer extends Coded {
   readonly type: "GC";
   /** 200; 409 if a server is missing or differs, 504 if not all have answered, 503 for another reason. */
   readonly status: 200 | 409 | 503 | 504;

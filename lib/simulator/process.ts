@@ -7,6 +7,7 @@
  * little CPU time it handles some of them at a time, and the requests of clients may overtake other inputs, as they
  * come on other connections.
  */
+import { withAdvice } from "../protocol/advice.ts";
 import type { FileAnswer } from "../protocol/requests.ts";
 import type { Address } from "../ring/address.ts";
 import { changeName, type FileRecord, hasLargeBody, stagingFolder } from "../ring/file_record.ts";
@@ -595,7 +596,7 @@ export class Process implements Endpoint {
   #answer({ request, answer, elsewhere }: EffectOf<"answer">): void {
     const { world } = this.#options;
     if (answer.type === "GC") {
-      this.#log(() => `answer GC ${answer.status} ${answer.error ?? answer.dropped}`);
+      this.#log(() => `answer GC ${answer.status} ${withAdvice(answer).error ?? answer.dropped}`);
       if (answer.status === 200) world.statistics.countSituation("a GC is answered 200");
       if (answer.status === 409) world.statistics.countSituation("a GC is answered 409");
       return;

@@ -2,6 +2,7 @@
  * The trace of a simulation: one readable line for each event. The hash of all lines shows whether two runs of
  * a seed are the same. The last lines are kept, and printed if a check fails.
  */
+import { withAdvice } from "../protocol/advice.ts";
 import type { Member, MemberId } from "../ring/membership/member.ts";
 import type { CircleName, Command, MemberMessage } from "../ring/message.ts";
 import { type Stamp, stampMillis } from "../ring/stamp.ts";
@@ -150,7 +151,7 @@ export class Trace {
       case "MISSED":
         return "MISSED";
       case "REFUSE":
-        return `REFUSE ${message.status} ${message.error}`;
+        return `REFUSE ${message.status} ${withAdvice(message).error}`;
     }
   }
 

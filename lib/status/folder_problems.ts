@@ -101,7 +101,8 @@ function findMirror(mirror: ListedMirror): Found[] {
     ...mirrorIdentity(mirror),
     noticedAt: seenAt,
     names: stuck.map(({ name }) => folder + name),
-    mark: hashOf([worst.stuckCount, worst.stuck]),
+    // Without the codes: a dismissal outlasts the upgrade of a mirror.
+    mark: hashOf([worst.stuckCount, worst.stuck.map(({ name, reason }) => ({ name, reason }))]),
     size: stuckCount,
     ...words.stuckMirror(mirror),
   }];

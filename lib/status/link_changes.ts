@@ -13,14 +13,17 @@ export type LinkChange =
   | { readonly type: "opens"; readonly from: string; readonly to: string }
   | { readonly type: "ended"; readonly from: string; readonly isMoved: boolean };
 
+/** The end of a sentence about further links or keys. The web UI does not show it. */
+const listHint = ": `ring key list` shows all";
+
 /** One sentence for the links of each place, without a full stop. Ends come first. */
-export function describeLinkChanges(changes: readonly LinkChange[]): readonly string[] {
+export function describeLinkChanges(changes: readonly LinkChange[], { isForPage = false } = {}): readonly string[] {
   const sorted = changes.toSorted((a, b) => a.type.localeCompare(b.type));
   const groups = [...Map.groupBy(sorted, (change) => JSON.stringify(change)).values()];
   const others = groups.slice(sentencesMax).flat().length;
   return [
     ...groups.slice(0, sentencesMax).flatMap(([first, ...rest]) => first ? describe(first, rest.length + 1) : []),
-    ...others === 0 ? [] : ["Other share links have moved or stopped working, too: `ring key list` shows all"],
+    ...others === 0 ? [] : [`Other share links have moved or stopped working, too${isForPage ? "" : listHint}`],
   ];
 }
 
@@ -37,14 +40,18 @@ function describe(change: LinkChange, count: number): string {
 }
 
 /** One sentence for each key that has a place in these moved folders, without a full stop. */
-export function describeLeftKeys(keys: readonly ReachingKey[], moved: ReadonlySet<string>): readonly string[] {
+export function describeLeftKeys(
+  keys: readonly ReachingKey[],
+  moved: ReadonlySet<string>,
+  { isForPage = false } = {},
+): readonly string[] {
   const all = keys.filter(({ isLink }) => !isLink).flatMap(({ name, places }) => {
     const left = places.find((place) => foldersAbove(place).some((folder) => moved.has(folder)));
     const advice = "keys do not follow a moved folder. For the new folder, create the key again with `ring key add`";
     return left === undefined ? [] : `The key ${quoteText(name)} stays at ${quoteText(left)}: ${advice}`;
   });
   const rest = all.length > sentencesMax
-    ? ["Other keys still name the old folder, too: `ring key list` shows all"]
+    ? [`Other keys still name the old folder, too${isForPage ? "" : listHint}`]
     : [];
   return [...new Set(all.slice(0, sentencesMax)), ...rest];
 }

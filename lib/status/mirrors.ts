@@ -1,4 +1,5 @@
 /** Describes mirrors, their events, and backups in words: for the page, `ring status`, and `--notify`. */
+import { type Coded, hasCode } from "../protocol/codes.ts";
 import { troubleOf } from "../protocol/internal_files/backup_states.ts";
 import type { ListedBackup, ListedEvent, ListedMirror } from "../protocol/internal_files/mirror_list.ts";
 import { countText } from "../runtime/counts.ts";
@@ -38,18 +39,19 @@ function describeProgress({ state, waiting, stuck, stuckCount, seenAt, folderGon
   }
 }
 
-/** Whether a mirror waits for a file because it is missing. Mirrors of all releases say so only in their reason. */
-export function isAboutMissingFile({ reason }: Pick<StuckFile, "reason">): boolean {
-  return /\bno live server has\b/i.test(reason);
+/** Whether a mirror waits for a file because it is missing. */
+export function isAboutMissingFile(file: Coded): boolean {
+  return hasCode(file, "missing", "onlyInMirror");
 }
 
 /** Whether the folder of a mirror has the content of a missing file. */
 export function isHeldByMirror(file: StuckFile): boolean {
-  return isAboutMissingFile(file) && file.reason.includes(" is up to date in this folder");
+  return hasCode(file, "onlyInMirror");
 }
 
 /** A line for each stuck file. */
 export function describeStuck({ stuck, stuckCount }: ListedMirror): string[] {
+  // deno-lint-ignore ring/no-text-match -- Only the wording depends on this.
   const lines = stuck.map(({ name, reason }) => reason.includes(name) ? reason : `${name}: ${reason}`);
   const more = stuckCount - stuck.length;
   return more > 0 ? [...lines, `and ${more.toLocaleString("en")} more`] : lines;

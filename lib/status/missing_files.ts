@@ -4,9 +4,11 @@
  * One absent member is one problem (`health.ts`). This file finds all that would end with its return: the missing
  * files, the 503 for visitors and programs, and the mirrors and backups that wait for these files.
  */
+import { hasCode } from "../protocol/codes.ts";
 import { lostNamesMax } from "../protocol/health.ts";
 import type { ListedBackup, ListedMirror, MirrorList } from "../protocol/internal_files/mirror_list.ts";
 import type { FolderCount, StatusAnswer } from "../protocol/requests.ts";
+import { codeOfOldSentence } from "../protocol/wire/code_fields.ts";
 import type { MemberId } from "../ring/membership/member.ts";
 import { countText } from "../runtime/counts.ts";
 import type { Found } from "./found_problem.ts";
@@ -150,9 +152,6 @@ export function describeWait(id: MemberId, servers: readonly SeenServer[]): stri
     "are missing. Programs get 503 there for lists over S3, WebDAV and restic, until that server is back or forgotten.";
 }
 
-/** The report of a backup that has saved everything but missing files. */
-export const incompleteBackupText = "files of the ring are missing";
-
 /** Mirrors and backups without the troubles that these missing files explain. */
 export function withoutMissing<List extends Pick<MirrorList, "mirrors" | "backups">>(
   list: List,
@@ -183,10 +182,10 @@ function withoutMissingFiles(mirror: ListedMirror, countMax: number): ListedMirr
   return { ...mirror, worst: mirror.worst ?? mirror, stuck, stuckCount, state };
 }
 
-function lacksMissingFiles({ failure = "" }: ListedBackup): boolean {
-  return failure === incompleteBackupText;
+function lacksMissingFiles(backup: ListedBackup): boolean {
+  return hasCode(backup.code === undefined ? codeOfOldSentence(backup.failure ?? "") : backup, "backupIncomplete");
 }
 
-function withoutFailure({ failure: _, ...backup }: ListedBackup): ListedBackup {
+function withoutFailure({ failure: _failure, code: _code, ...backup }: ListedBackup): ListedBackup {
   return backup;
 }

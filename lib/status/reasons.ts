@@ -1,52 +1,55 @@
 /**
- * The reasons in alarms. Mirrors and backups of all releases report their errors as sentences, which name files. Others
- * may read a webhook, so an alarm gets a fixed sentence for each known kind of error. No decision depends on this.
+ * The reasons in alarms. The errors of mirrors and backups name files, and others may read a webhook. So an alarm gets
+ * a fixed sentence for each code.
  */
+import { type Code, type Coded, findText, type Texts } from "../protocol/codes.ts";
 
-const reasons: readonly (readonly [error: RegExp, reason: string])[] = [
-  // Only servers say "no room left". Any other lack of space is that of the computer with the mirror or the backup.
-  [/\bno room left\b/, "The ring is out of disk space"],
-  [
-    /no space left|quota exceeded|not enough (disk )?space|\bdisk .*is full|^no (room|disk space) for/i,
-    "No space is left on its disk",
-  ],
-  [/permission denied|not permitted/i, "The system says: permission denied"],
-  [/read-only file system/i, "Its disk is read-only"],
-  [/input\/output error|stale file handle/i, "Its disk reports errors"],
-  [/file too large/i, "A file is too large for its disk"],
-  [/not (be )?mount/, "Its disk is not mounted"],
-  [/no such file or folder|is not a folder/, "A file or a folder is missing"],
-  [/it has other files/, "Its folder has other files"],
-  [/a ring with other servers/, "Its folder has the backup of another ring"],
-  [/^The backup stays as it is/, "It would delete most of its files"],
-  [/^Another `ring backup`/, "Another backup is writing to its folder"],
-  [/without --keep/, "Its folder has a backup without --keep"],
-  [/is damaged|has lost|is lost/, "A file is damaged"],
-  [/a program (keeps writing|has .*open)/, "A program keeps a file open"],
-  [/may (only read|not write|not change)/, "Its key may not write a file"],
-  [/private|password|secret/, "A private file could become readable"],
-  [/unfinished download/, "A download is unfinished"],
-  [
-    /(of|has) this name|symbolic link|is a link or a file|mirror itself|another disk/,
-    "A link or a folder is in the way",
-  ],
-  [/\bnames?\b/, "A file's name cannot be used"],
-];
+const ringIsFull = "The ring is out of disk space";
+const wouldPublish = "A private file could become readable";
+
+const reasons: Partial<Texts<Code>> = {
+  noSpace: ringIsFull,
+  protectedSpace: ringIsFull,
+  diskFull: "No space is left on its disk",
+  permissionDenied: "The system says: permission denied",
+  readOnlyDisk: "Its disk is read-only",
+  diskError: "Its disk reports errors",
+  fileTooLarge: "A file is too large for its disk",
+  notMounted: "Its disk is not mounted",
+  noSuchFile: "A file or a folder is missing",
+  otherFiles: "Its folder has other files",
+  otherRing: "Its folder has the backup of another ring",
+  massDeletion: "It would delete most of its files",
+  backupRunning: "Another backup is writing to its folder",
+  singleBackup: "Its folder has a backup without --keep",
+  damaged: "A file is damaged",
+  inUse: "A program keeps a file open",
+  mayNotWrite: "Its key may not write a file",
+  wouldPublish,
+  losesPassword: wouldPublish,
+  unpublishedVersion: wouldPublish,
+  programData: wouldPublish,
+  publicBucket: wouldPublish,
+  unfinishedDownload: "A download is unfinished",
+  inTheWay: "A link or a folder is in the way",
+  badName: "A file's name cannot be used",
+};
 
 /** The most reasons in one alarm. */
 const reasonsMax = 3;
 
-/** The reasons for some errors, as sentences with a space after each. Unknown errors get none. */
-export function explainErrors(errors: readonly string[]): string {
-  const found = new Set(errors.flatMap((error) => reasons.find(([pattern]) => pattern.test(error))?.[1] ?? []));
+/** The reasons for some errors, as sentences with a space after each. Other errors get none. */
+export function explainErrors(errors: readonly Coded[]): string {
+  const found = new Set(errors.flatMap((error) => findText(reasons, error) ?? []));
   return [...found].slice(0, reasonsMax).map((reason) => `${reason}. `).join("");
 }
 
-/**
- * The same for a backup. Its own errors have all paths in quotes or in commands. So plain words are passed on, such as
- * those of `--report-failure`.
- */
-export function explainBackup(failure: string): string {
-  if (/^[\p{L}\p{N} ,'()-]+\.?$/u.test(failure)) return `The reason: ${failure.replace(/\.$/, "")}. `;
-  return explainErrors([failure.replace(/"(?:[^"\\]|\\.)*"/g, "")]);
+/** The same for a backup. A failure that names no path is shown as it is, such as that of `--report-failure`. */
+export function explainBackup(failure: string, coded: Coded): string {
+  return hasNoPath(failure) ? `The reason: ${failure}${failure.at(-1) === "." ? "" : "."} ` : explainErrors([coded]);
+}
+
+/** The errors of a backup have all paths in quotes or in commands. */
+function hasNoPath(text: string): boolean {
+  return /^[\p{L}\p{N} ,'()-]+\.?$/u.test(text);
 }

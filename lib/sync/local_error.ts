@@ -1,9 +1,14 @@
 /** Errors of local files and folders, as sentences for the user. */
+import { type Coded, CodedError, codeOfError } from "../protocol/codes.ts";
 import { ignoring } from "../runtime/errors.ts";
+import { isFault, parseSystemError } from "../runtime/system_faults.ts";
 
-/** A local file or folder cannot be used. The message is one sentence. */
-export class LocalError extends Error {
+/** A local file or folder cannot be used. The message is one sentence. Without a `code`, it has that of its `cause`. */
+export class LocalError extends CodedError {
   override readonly name = "LocalError";
+  constructor(message: string, options: ErrorOptions & Coded = {}) {
+    super(message, { ...codeOfError(options.cause), ...options });
+  }
 }
 
 /**
@@ -16,6 +21,8 @@ export const notUtf8Reason =
 /** The advice for a file of rules that cannot be read. */
 export const repairAdvice = "Correct the permissions with chmod or chown, or replace a broken link with its file";
 
+const systemCodes = ["diskFull", "permissionDenied", "readOnlyDisk", "diskError", "fileTooLarge"] as const;
+
 /**
  * Turns an error of the operating system into a {@linkcode LocalError}. Returns other errors as they are.
  *
@@ -24,7 +31,9 @@ export const repairAdvice = "Correct the permissions with chmod or chown, or rep
 export function localFailure(cause: unknown, what: string): unknown {
   const isNotUtf8 = cause instanceof Deno.errors.NotFound && what.includes("\ufffd");
   const reason = isNotUtf8 ? notUtf8Reason : systemReason(cause);
-  return reason === undefined ? cause : new LocalError(`Cannot ${what}: ${reason}`, { cause });
+  if (reason === undefined) return cause;
+  const code = isNotUtf8 ? "badName" : isMissing(cause) ? "noSuchFile" : systemCodes.find((one) => isFault(cause, one));
+  return new LocalError(`Cannot ${what}: ${reason}`, { cause, code });
 }
 
 /** The result of `action`. Throws the {@linkcode localFailure} of its error. */
@@ -43,16 +52,15 @@ export function attemptAsync<Result>(what: string, action: () => Promise<Result>
 
 /** Why the operating system refused; `undefined` if the error is not from the operating system. */
 function systemReason(cause: unknown): string | undefined {
-  if (!(cause instanceof Error)) return undefined;
+  if (!(cause instanceof Error) || cause instanceof CodedError) return undefined;
+  const text = parseSystemError(cause)?.text;
   // Some errors of the operating system have no code: the message contains their number.
-  const isFromSystem = "code" in cause || (cause.name === "Error" && / \(os error \d+\)/.test(cause.message));
+  const isFromSystem = "code" in cause || (cause.name === "Error" && text !== undefined);
   if (!isFromSystem) return undefined;
   if (cause instanceof Deno.errors.NotFound) return "there is no such file or folder";
   if (cause instanceof Deno.errors.PermissionDenied) return "permission denied";
   if (cause instanceof Deno.errors.IsADirectory) return "it is a folder";
   if (cause instanceof Deno.errors.NotADirectory) return "a part of the path is not a folder";
-  // `No space left on device (os error 28)`. Windows ends the text with a full stop.
-  const text = /^(.+?)\.? \(os error \d+\)/.exec(cause.message)?.[1];
   return text === undefined ? undefined : `${text.charAt(0).toLowerCase()}${text.slice(1)}`;
 }
 

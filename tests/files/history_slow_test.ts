@@ -501,7 +501,7 @@ Deno.test("a server that still gets older versions from others plans nothing, an
   const past = new Past();
   const id = past.run(alice, { a: "1" });
   const error = "ask 10.0.0.1";
-  const history = new History((read) => read(past.store), undefined, () => Promise.resolve(error));
+  const history = new History((read) => read(past.store), undefined, () => Promise.resolve({ error }));
   const refused: PlanAnswer = { type: "PLAN", status: 409, steps: [], error };
   assertEquals(await history.planUndo({ undo: id, after: "" }, alice), refused);
   assertEquals(await history.planRestore({ prefix: "", at: begin, after: "" }), refused);

@@ -1,6 +1,6 @@
 /** The problems of mirrors and backups: how many there are, how they are dismissed, and their reasons. */
 import { assertEquals } from "@std/assert";
-import type { ListedMirror } from "../../lib/protocol/internal_files/mirror_list.ts";
+import { type ListedMirror, readMirrorReport } from "../../lib/protocol/internal_files/mirror_list.ts";
 import { withoutDismissed } from "../../lib/status/folder_problems.ts";
 import { explainBackup } from "../../lib/status/reasons.ts";
 import { healthWith } from "./seen_servers.ts";
@@ -44,21 +44,31 @@ Deno.test("a dismissal under the host name still counts for a computer with anot
   assertEquals([ids.length, problems], [2, []]);
 });
 
-Deno.test("the reason of an alarm names no file and no folder", () => {
-  const reasons = {
-    '2 of its files could not be saved: Cannot write "/mnt/tax.pdf": no space left on device':
-      "No space is left on its disk. ",
-    'Cannot use "/mnt/usb/ring": it was on a disk at "/mnt/usb", which is not mounted now': "Its disk is not mounted. ",
-    'Cannot read "no space left.txt": permission denied': "The system says: permission denied. ",
-    "The backup stays as it is: it would delete 90 files: ring restore / --from taxes":
-      "It would delete most of its files. ",
-    'The disk with "/mnt/usb" is full': "No space is left on its disk. ",
-    'No room for "tax.pdf"': "No space is left on its disk. ",
-    "Cannot save the state of the mirror: its disk is full, or has failed": "No space is left on its disk. ",
-    'Cannot put "tax.pdf": there is no room left on this server\'s disk': "The ring is out of disk space. ",
-    "cannot mount /mnt/usb": "Its disk is not mounted. ",
-    "the NAS is switched off": "The reason: the NAS is switched off. ",
-    "tax.pdf is in the way": "",
-  };
-  for (const [failure, reason] of Object.entries(reasons)) assertEquals(explainBackup(failure), reason);
+Deno.test("the reason of an alarm comes from the code, and names no file and no folder", () => {
+  const failure = 'Cannot write "/mnt/tax.pdf": no space left on device';
+  assertEquals(explainBackup(failure, { code: "diskFull" }), "No space is left on its disk. ");
+  assertEquals(explainBackup(failure, { code: "noSpace" }), "The ring is out of disk space. ");
+  for (const code of [undefined, "later", "constructor"]) assertEquals(explainBackup(failure, { code }), "");
+  assertEquals(explainBackup("the NAS is switched off", {}), "The reason: the NAS is switched off. ");
+  assertEquals(explainBackup("tax.pdf is in the way", {}), "");
+});
+
+/** The problems after a mirror has reported one stuck file. */
+function problemsOf(file: object) {
+  const report = { path: "/a", state: "stuck", waiting: 0, stuck: [{ name: "a", ...file }], stuckCount: 1, events: [] };
+  const { stuck } = readMirrorReport(report, "report");
+  return healthWith({ a: {} }, { mirrors: [away("/a", { state: "stuck", stuck, stuckCount: 1, seenAt: now })], now })
+    .problems;
+}
+
+Deno.test("an error of a 2.0.0 mirror raises its alarm, and its dismissal outlasts the upgrade", () => {
+  const reason = "Cannot mirror a: permission denied";
+  const [old, ...others] = problemsOf({ reason });
+  assertEquals([old?.kind, others], ["mirror", []]);
+  const [coded] = problemsOf({ reason, code: "permissionDenied" });
+  assertEquals([coded?.id, coded?.risk], [old?.id, `The system says: permission denied. ${old?.risk}`]);
+});
+
+Deno.test("the name of a stuck file does not choose the reason of an alarm", () => {
+  assertEquals(problemsOf({ reason: "Cannot mirror private/secret" })[0]?.risk, problemsOf({ reason: "" })[0]?.risk);
 });

@@ -1,9 +1,9 @@
 /** One absent server is one problem, and only `ring forget` gives its files up. */
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import type { Code } from "../../lib/protocol/codes.ts";
 import type { ListedMirror } from "../../lib/protocol/internal_files/mirror_list.ts";
 import type { Health } from "../../lib/protocol/requests.ts";
 import { areAllGivenUp, idForGivingUp } from "../../lib/status/given_up.ts";
-import { incompleteBackupText } from "../../lib/status/missing_files.ts";
 import { describeState } from "../../lib/status/state.ts";
 import { type Difference, healthWith, memberOf } from "./seen_servers.ts";
 
@@ -18,13 +18,12 @@ function titlesOf({ problems }: Health): string[] {
   return problems.map(({ kind, title }) => `${kind} ${title}`);
 }
 
-function mirrorWith(reasons: readonly string[], stuckCount = reasons.length): ListedMirror {
-  const stuck = reasons.map((reason, index) => ({ name: `${index}.mp4`, reason }));
+function mirrorWith(codes: readonly Code[], stuckCount = codes.length): ListedMirror {
+  const stuck = codes.map((code, index) => ({ name: `${index}.mp4`, reason: "", code }));
   return { machine: "laptop", path: "/v", folder: "videos/", state: "stuck", waiting: 0, seenAt: 0, stuck, stuckCount };
 }
 
-const held = "0.mp4 is up to date in this folder, but no live server has its content: start the server that is off";
-const wanted = "No live server has the newest content of 1.mp4: start the server that is off";
+const [held, wanted] = ["onlyInMirror", "missing"] as const;
 
 Deno.test("a server with the only copies is one problem, which names the folders, and advises to forget it last", () => {
   const health = healthWith({ a: small, b: dead });
@@ -64,8 +63,10 @@ Deno.test("a mirror or a backup is a further problem only if it fails by itself"
     [{ mirrors: [mirrorWith([held, wanted])] }, 1],
     [{ mirrors: [mirrorWith([held, wanted], 11)] }, 1],
     [{ mirrors: [mirrorWith([held, wanted], 12)] }, 2],
-    [{ mirrors: [mirrorWith([held, "permission denied"])] }, 2],
-    [{ backups: [{ ...backup, failure: incompleteBackupText }] }, 1],
+    [{ mirrors: [mirrorWith([held, "permissionDenied"])] }, 2],
+    [{ backups: [{ ...backup, failure: "reworded", code: "backupIncomplete" }] }, 1],
+    // A backup of 2.0.0 sends no code.
+    [{ backups: [{ ...backup, failure: "files of the ring are missing" }] }, 1],
     [{ backups: [{ ...backup, failure: "no space left" }] }, 2],
   ] as const;
   for (const [facts, count] of cases) {

@@ -2,6 +2,7 @@
 import type { RingClient } from "../../client/client.ts";
 import { ChangedError, RingError } from "../../client/ring_error.ts";
 import { keepMovedFiles, shownSteps } from "../../files/versions/past_steps.ts";
+import { codeOfError, pickCode } from "../../protocol/codes.ts";
 import { optional } from "../../protocol/field.ts";
 import { isMarker, markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { emptyMirrorList, type ListedMirror } from "../../protocol/internal_files/mirror_list.ts";
@@ -427,11 +428,11 @@ export async function printSteps(
   context.print(summary({ ...counts, moved, shown, isPlan: true }));
   const status = await context.status();
   const verdict = await judge(context, possibleSteps(steps));
-  const { refusal } = verdict;
+  const { refusal, code, args } = verdict;
   if (skipsRefused && refusal !== undefined) {
     context.warn(`The ring would skip some files, and restore any others, also into public folders. ${refusal}`);
     const gains = reportGains(context, verdict, { isDone: false });
-    return { exitCode, json: { ...json, dryRun: true, files, refusal, ...gains } };
+    return { exitCode, json: { ...json, dryRun: true, files, refusal, ...pickCode({ code, args }), ...gains } };
   }
   const foreseen = reportVerdict(context, { ...verdict, opensNew: opensNew ?? status.site !== undefined });
   return { exitCode, json: { ...json, dryRun: true, files, ...foreseen } };
@@ -545,7 +546,7 @@ export async function carryOut(
       }
     }
   } catch (error) {
-    if (error instanceof Error && lacksSpace(error)) context.warn(fullText);
+    if (lacksSpace(codeOfError(error))) context.warn(fullText);
     const isRefused = error instanceof RingError && error.kind === "conflict" && !(error instanceof ChangedError);
     if (!isRefused || mode !== "whole" || options.deploy === undefined) throw error;
     tally.fail({ name: options.deploy.folder }, error);

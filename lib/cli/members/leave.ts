@@ -3,6 +3,7 @@ import type { RingClient } from "../../client/client.ts";
 import { Remote } from "../../client/remote.ts";
 import { BusyError, RingError, unlessFailed } from "../../client/ring_error.ts";
 import type { JoinedRing } from "../../library/joined_rings.ts";
+import { deletionText } from "../../protocol/advice.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { isAsReachable, reachableAddresses } from "../../protocol/wire/entrances.ts";
 import { type Address, isHidden, isLoopback, localAddressOf, parseAddress } from "../../ring/address.ts";
@@ -10,7 +11,7 @@ import { isLive } from "../../ring/membership/member.ts";
 import { countText } from "../../runtime/counts.ts";
 import { refuseWithoutPrompt } from "../../runtime/permissions.ts";
 import { askYesNo, mayAsk } from "../../runtime/question.ts";
-import { deletionText, nameOf } from "../../status/problem_words.ts";
+import { nameOf } from "../../status/problem_words.ts";
 import { assertConsent } from "../../sync/consent.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { Command } from "../command.ts";
@@ -54,7 +55,7 @@ asks first in that case.
         if (!(error instanceof BusyError)) throw error;
         if (performance.now() - progressAt < progressMs) continue;
         const advice = progressAt === -Infinity ? ". With --yes, the command does not wait" : "";
-        context.remark(`Waiting: ${error.message.replace(/^Cannot [^:]*: /, "")}${advice}`);
+        context.remark(`Waiting: ${error.reason}${advice}`);
         progressAt = performance.now();
       }
     }

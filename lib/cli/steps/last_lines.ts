@@ -3,7 +3,7 @@
  */
 import type { RingClient } from "../../client/client.ts";
 import { PlanConflictError, RingError } from "../../client/ring_error.ts";
-import { restoreCommandOf } from "../../files/history/site_deploys.ts";
+import { restoreCommandOf } from "../../protocol/advice.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { standInsOf } from "../../protocol/wire/stand_ins.ts";
 import { localAddressOf } from "../../ring/address.ts";

@@ -2,6 +2,7 @@
 import { basename, resolve } from "node:path";
 import type { Remote } from "../../client/remote.ts";
 import { RingError, unlessFailed } from "../../client/ring_error.ts";
+import type { Explained } from "../../protocol/codes.ts";
 import { optional } from "../../protocol/field.ts";
 import { fitText } from "../../protocol/internal_files/mirror_list.ts";
 import { hostName } from "../../sync/host_name.ts";
@@ -13,7 +14,7 @@ export async function reportBackup(
   remote: Remote,
   { folder, failure, held, isNightly }: {
     readonly folder: string;
-    readonly failure?: string | undefined;
+    readonly failure?: Explained | undefined;
     /** The folder of a backup that stays after a large cleanup. */
     readonly held?: string | undefined;
     readonly isNightly: boolean;
@@ -22,7 +23,8 @@ export async function reportBackup(
   const backup = {
     ...optional("machine", hostName()),
     path: fitText(resolve(folder)),
-    ...optional("failure", failure && fitText(failure)),
+    ...optional("failure", failure && fitText(failure.error)),
+    ...optional("code", failure?.code),
     ...(failure === undefined && held !== undefined &&
       { failure: `most files were deleted after the backup ${basename(held)}`, held: basename(held) }),
     ...(isNightly && { periodMs: dayMs }),

@@ -142,6 +142,7 @@ export class Downloads {
       throw new LocalError(
         `The disk with ${quotePath(this.#folder.path)} is full. ` +
           `Free some disk space there, and run the command again: it resumes where it stopped${hint}`,
+        { code: "diskFull" },
       );
     }
     this.#tally.fail({ name }, localFailure(error, `write ${quotePath(this.#folder.pathOf(path))}`));

@@ -30,7 +30,9 @@ export function lockFolder(path: string): Disposable {
   const folder = system.locksFolders ? Deno.openSync(path) : openLockFile(path);
   if (folder.tryLockSync(true)) return folder;
   folder.close();
-  throw new LocalError(`Another \`ring backup\` is writing to ${quotePath(path)}: wait until it has finished`);
+  throw new LocalError(`Another \`ring backup\` is writing to ${quotePath(path)}: wait until it has finished`, {
+    code: "backupRunning",
+  });
 }
 
 /** Opens a file in the user's cache that stands for a folder. A file in the backup itself would be uploaded with it. */
@@ -50,6 +52,7 @@ export function assertEmpty(folder: string): void {
       : "to continue the backups in it, add --keep and --keep-monthly as in their last run";
     throw new LocalError(
       `Cannot back up to ${quotePath(folder)}: it has other files, such as ` + `${quoteText(name)}; ${hint}`,
+      { code: "otherFiles" },
     );
   }
 }
@@ -61,6 +64,7 @@ export function assertNoCleanup(last: string, { before, after }: Succession): vo
   throw new LocalError(
     `The backup stays as it is: ${cleanup}. If that is right, add --yes; to bring the files back: ` +
       restoreCommand(last),
+    { code: "massDeletion" },
   );
 }
 
@@ -73,6 +77,7 @@ export function assertNothingLost(last: string, { before, after }: Succession): 
     "The backup stays as it is: it belongs to a ring with other servers, and would lose " +
       `${quoteText(lost.name)}. For another ring, use another folder. ` +
       `If this ring replaces the old one, add --yes, or restore the files first: ${restoreCommand(last)}`,
+    { code: "otherRing" },
   );
 }
 

@@ -80,6 +80,7 @@ export async function beginBackup(folder: string, report: Pick<Report, "warn">):
     throw new LocalError(
       `Cannot keep earlier backups in ${quotePath(folder)}: it holds a single backup, made without --keep; ` +
         "use another folder",
+      { code: "singleBackup" },
     );
   }
   const incomplete = join(folder, incompleteName);

@@ -16,7 +16,7 @@ import { currentRequester } from "../../files/client_changes.ts";
 import type { BucketFile } from "../../files/client_file.ts";
 import { readWhole } from "../../files/file_cache.ts";
 import { isAscii, type NewFile, type PutRequest, sourceOf } from "../../files/file_request.ts";
-import { MountError } from "../../files/problem.ts";
+import { asRefusal, MountError } from "../../files/problem.ts";
 import { unlisted } from "../../files/walk.ts";
 import { type Mount, mountedFileBytesMax } from "../../protocol/internal_files/mount.ts";
 import { decomposed, pathBelow, toName } from "../../protocol/records/name.ts";
@@ -29,6 +29,7 @@ import { closing } from "../../runtime/closing.ts";
 import { limitedLogger } from "../../runtime/log.ts";
 import { hostAdvice } from "../../runtime/permissions.ts";
 import { Queues } from "../../runtime/queues.ts";
+import { isFault } from "../../runtime/system_faults.ts";
 import { BytesReader } from "../../storage/body.ts";
 import { Bucket } from "../../storage/bucket/bucket.ts";
 import { BucketError } from "../../storage/bucket/bucket_error.ts";
@@ -151,8 +152,7 @@ export class MountedFolder implements ServedFolder {
           throw new TypeError("A CHANGE cannot be sent to a mounted folder");
       }
     } catch (error) {
-      const { status, message } = this.#errorFor(error);
-      return { answer: { type, item, status, error: message } };
+      return { answer: { type, item, ...asRefusal(this.#errorFor(error)) } };
     }
   }
 
@@ -260,8 +260,7 @@ export class MountedFolder implements ServedFolder {
       const next = found.length > page.length ? page.at(-1)?.name : undefined;
       return { type: "LIST", status: 200, files: page, ...(next !== undefined && { next }) };
     } catch (error) {
-      const { status, message } = this.#errorFor(error);
-      return { type: "ERROR", status, error: message };
+      return { type: "ERROR", ...asRefusal(this.#errorFor(error)) };
     }
   }
 
@@ -376,7 +375,8 @@ export class MountedFolder implements ServedFolder {
       return new MountError(message, { cause: error });
     }
     if (!(error instanceof BucketError)) throw error;
-    return new MountError(`Cannot use the bucket of ${this.mount.folder}: ${error.message}`, { cause: error });
+    const code = isFault(error.cause, "unknownAuthority") ? "unknownAuthority" : undefined;
+    return new MountError(`Cannot use the bucket of ${this.mount.folder}: ${error.message}`, { cause: error, code });
   }
 
   /** The error to send to the client. Does not throw: an invalid answer of a store must not stop the server. */

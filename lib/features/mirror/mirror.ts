@@ -363,7 +363,7 @@ export class Mirror {
     await this.#folderChanges.begin(plan.folder, contents);
     for (const name of plan.open) {
       const text = findOpenText(name, this.#parts);
-      if (text !== undefined) this.#books.postpone(name, new LocalError(text));
+      if (text !== undefined) this.#books.postpone(name, new LocalError(text, { code: "inUse" }));
     }
     await turns.share();
     if (!folder.isThere || !ring.isReady) return;

@@ -290,7 +290,7 @@ async function* findFile(files: Files, name: string): AsyncGenerator<ClientFile>
   const found = await findRecord(files, name);
   if (found.outcome === "found") yield found.record;
   if (found.outcome === "unknown" && found.status >= 500) {
-    throw new StatusError(found.status, found.error);
+    throw new StatusError(found.status, found.error, found);
   }
 }
 

@@ -155,7 +155,7 @@ export class Deletions {
   ): Promise<ClientFile | undefined> {
     const record = await this.#objects.find(bucket, key, { skipsBody: true });
     if (record === undefined) {
-      if (isUnknown(this.#backend, fileOf({ bucket, key }))) throw errorOfStatus(503, unknownNames);
+      if (isUnknown(this.#backend, fileOf({ bucket, key }))) throw errorOfStatus(503, unknownNames.error);
       return undefined;
     }
     if (!hasVersion({ key, ...expected }) && hasOtherKey(record, key)) return undefined;

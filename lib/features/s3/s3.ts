@@ -199,12 +199,12 @@ export class S3 {
     const { bucket, key, query } = call;
     const folder = bucket === "" ? "" : `${bucket}/${(query.get("prefix") ?? "").replace(/[^/]*$/, "")}`;
     const refuseIfUnknown = () => {
-      if (isUnknown(this.#backend, key === "" ? folder : fileOf(call))) throw errorOfStatus(503, unknownNames);
+      if (isUnknown(this.#backend, key === "" ? folder : fileOf(call))) throw errorOfStatus(503, unknownNames.error);
     };
     if (needsAllKeys(call)) refuseIfUnknown();
     const hasLogin = () => call.request.headers.authorization !== undefined;
     const wait = isList(call) ? explainWait(this.#backend, { folder, hasLogin }) : undefined;
-    if (wait !== undefined) throw errorOfStatus(503, wait);
+    if (wait !== undefined) throw errorOfStatus(503, wait.error);
     try {
       return await handle();
     } catch (error) {

@@ -10,7 +10,7 @@ import { type ClientFile, isInRing } from "../../files/client_file.ts";
 import { bucketRefusal } from "../../files/change.ts";
 import type { PlacedLock } from "../../protocol/internal_files/lock_file.ts";
 import { assertKnown, findMissing, missingError } from "../../files/missing.ts";
-import { type Problem, ResourceError, StatusError } from "../../files/problem.ts";
+import { asProblem, type Problem, ResourceError, StatusError } from "../../files/problem.ts";
 import { spellingOf } from "../../files/access/spellings.ts";
 import type { FileChange, Files } from "../../files/backend.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
@@ -161,7 +161,7 @@ export class Dav {
         }
       }
     } catch (error) {
-      if (error instanceof StatusError) return { status: error.status, detail: error.message };
+      if (error instanceof StatusError) return asProblem(error);
       if (error instanceof XmlError) return { status: 400, detail: error.message };
       if (!(error instanceof BodyError)) throw error;
       return { status: error.kind === "tooLarge" ? 413 : 400, detail: error.message };

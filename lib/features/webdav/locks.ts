@@ -11,7 +11,7 @@ import { tagOf } from "../../files/client_file.ts";
 import { randomBytes } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import { type Lock, type PlacedLock, readLocks } from "../../protocol/internal_files/lock_file.ts";
-import { type Problem, ResourceError } from "../../files/problem.ts";
+import { asProblem, type Problem, ResourceError } from "../../files/problem.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { foldersOf, parentOf } from "../../protocol/records/name.ts";
 import { childElements, escapeXml, type XmlElement, XmlError } from "../../runtime/xml.ts";
@@ -72,7 +72,7 @@ export class Locks {
       return undefined;
     } catch (error) {
       if (!(error instanceof ResourceError)) throw error;
-      return { status: error.status, detail: error.message };
+      return asProblem(error);
     }
   }
 

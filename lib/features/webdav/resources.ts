@@ -270,7 +270,7 @@ export class Resources extends FileTree {
     // A file that another client has deleted is no error.
     const isGone = ask.type === "DELETE" && answer.status === 404;
     if (answer.status < 300 || answer.status === 412 || isGone) return answer;
-    throw new ResourceError(answer.status, answer.error ?? notWritten);
+    throw new ResourceError(answer.status, answer.error ?? notWritten, answer);
   }
 }
 
@@ -288,7 +288,7 @@ export function assertName(name: string): void {
  */
 export function assertChanged({ refused }: Pick<ChangeResult, "refused">): void {
   const other = refused.values().find(({ status }) => status !== 412);
-  if (other !== undefined) throw new ResourceError(other.status, other.error ?? notWritten);
+  if (other !== undefined) throw new ResourceError(other.status, other.error ?? notWritten, other);
   if (refused.size > 0) throw new ChangedError();
 }
 

@@ -1,4 +1,5 @@
 /** The guesses that an upload should be private. Each refuses the upload at a public path, and marks nothing. */
+import { explain } from "../../protocol/advice.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { confidentialIn } from "../../file_kinds/confidential.ts";
 import { factOf } from "../../protocol/records/facts.ts";
@@ -56,7 +57,9 @@ async function findSecrets(backend: Files, change: PlannedFiles): Promise<Refuse
     const bytes = place === undefined ? takeSmall(backend.openBody(sha256)) : undefined;
     if (place !== undefined || (bytes && confidentialIn(bytes, name))) secrets.add(place ?? source.name);
   }
-  return secrets.size === 0 ? undefined : { status: 409, error: describeSecrets([...secrets], privacy) };
+  return secrets.size === 0
+    ? undefined
+    : { status: 409, error: describeSecrets([...secrets], privacy), code: "wouldPublish" };
 }
 
 function isForNobody(protection: FoundProtection): boolean {
@@ -76,11 +79,9 @@ async function findProgramData(backend: Files, change: PlannedFiles): Promise<Re
       ? await findProtection(name, { backend, rules }) === undefined && !await isInUse(backend, name)
       : isPublished(privacy, name);
     if (!isOpen) continue;
-    const remedy = site === undefined ? "first make its folder private with `ring private`" : "use a private folder";
-    return {
-      status: 409,
-      error: `Everybody could read ${quoteText(name)}, the data of restic or Terraform: ${remedy}`,
-    };
+    const error = `Everybody could read ${quoteText(name)}, the data of restic or Terraform`;
+    if (site === undefined) return { status: 409, ...explain(error, { code: "programData" }) };
+    return { status: 409, error: `${error}: use a private folder`, code: "wouldPublish" };
   }
   return undefined;
 }
@@ -119,7 +120,7 @@ async function findRenamed(backend: Files, change: PlannedFiles): Promise<Refuse
     if (isFolder && (await backend.list({ prefix: folderAbove(name), limit: 1 }))?.length !== 0) continue;
     const error = `Everybody could read ${quoteText(name)}, which replaces the private ${quoteText(old.name)}: ` +
       `list its new path in .ringprivate; or to publish it, first run \`ring public\` for ${quoteText(old.closed)}`;
-    return { status: 409, error };
+    return { status: 409, error, code: "wouldPublish" };
   }
   return undefined;
 }

@@ -6,6 +6,7 @@
  * 3. A new folder that gets the files of a private folder is marked itself, so that later files are private, too.
  * 4. `public-read` opens one content at one name. No copy gets it, and a request to close the folder ends it.
  */
+import { explain } from "../../protocol/advice.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { isClosing, markerLine, markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
@@ -313,7 +314,6 @@ function hasRecords(backend: Files, name: string): boolean {
 /** A file in a bucket has no record, and so no mark. */
 function refuseInBucket(name: string): Refused {
   const error = `More people could read ${quoteText(name)} than may read its original. ` +
-    `A file in a bucket cannot be private by itself: first run \`ring private ${topOf(name)}\`, ` +
-    "and give that folder no password";
-  return { status: 409, error };
+    "A file in a bucket cannot be private by itself";
+  return { status: 409, ...explain(error, { code: "publicBucket", args: { folder: topOf(name) } }) };
 }

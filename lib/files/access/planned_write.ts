@@ -1,5 +1,7 @@
 /** A write as the rule that keeps passwords sees it (`kept_passwords.ts`), and whether it gives a file new readers. */
-import { headersName, quoteText, topOf } from "../../protocol/records/name.ts";
+import { explain } from "../../protocol/advice.ts";
+import { optional } from "../../protocol/field.ts";
+import { headersName, quotePath, quoteText, topOf } from "../../protocol/records/name.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import { Turns } from "../../runtime/turn.ts";
 import type { Files, Refused } from "../backend.ts";
@@ -88,6 +90,9 @@ export async function hasConsent(
 }
 
 /** The refusal for a file that a write would open. */
-export function refuse(name: string, remedy: string): Refused {
-  return { status: 409, error: `${quoteText(name)} would lose its password: ${remedy}` };
+export function refuse(name: string, remedy: string, undo?: string): Refused {
+  const reason = `${quoteText(name)} would lose its password: ${remedy}`;
+  // The sentence shortens a long name, and a key may not know the rest.
+  const args = { ...(quoteText(name) === quotePath(name) && { path: name }), ...optional("undo", undo) };
+  return { status: 409, ...explain(reason, { code: "losesPassword", args }) };
 }

@@ -94,7 +94,7 @@ export class RuleFiles {
     if (own !== undefined) return parse({ record: due, bytes: own });
     const found = await this.#files.findElsewhere(due.name);
     if (found === "missing") return undefined;
-    if ("detail" in found) throw new StatusError(found.status, found.detail);
+    if ("detail" in found) throw new StatusError(found.status, found.detail, found);
     const { record, reader } = found;
     const bytes = await readWhole(record.size, () => reader);
     if (bytes === undefined || !isInRing(record)) throw new StatusError(unreadable.status, unreadable.detail);

@@ -318,7 +318,7 @@ function refuseIdle(
     : ["matches no file", `Correct its path, which begins at ${folder || "the top of the ring"}, or remove the rule`];
   const error = `The password for ${path} in ${folder}${headersName} ${state}, and ${quoteText(name)} would be ` +
     `published without it. ${remedy}${advice}`;
-  return { status: 409, error };
+  return { status: 409, error, code: "wouldPublish" };
 }
 
 /** Case 6. The refusal names all rules that one site lacks. */
@@ -350,5 +350,5 @@ async function findPageData(write: UploadingWrite): Promise<Refused | undefined>
   const error = `Everybody could read ${quoteText(first.name)}, which may have the text of the protected page ` +
     `${quoteText(first.page)}. Add ${[...paths].join(" and ")} to ${first.top}${headersName}, ` +
     `with the same passwords, or with ${consent}`;
-  return { status: 409, error };
+  return { status: 409, error, code: "wouldPublish" };
 }

@@ -1,4 +1,5 @@
 /** The answer to a PLAN request, for an undo and for a restore. */
+import type { Explained } from "../../protocol/codes.ts";
 import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { originOf } from "../../protocol/records/origin.ts";
@@ -80,6 +81,6 @@ async function isOnlyCopy({ files }: HistorySource, [current, ...older]: readonl
 }
 
 /** The answer if there is no plan. */
-export function refused(status: 404 | 409 | 410, error: string): PlanAnswer {
-  return { type: "PLAN", status, steps: [], error };
+export function refused(status: 404 | 409 | 410, reason: string | Explained): PlanAnswer {
+  return { type: "PLAN", status, steps: [], ...typeof reason === "string" ? { error: reason } : reason };
 }

@@ -9,7 +9,7 @@
 import { isForVisitors } from "../../protocol/internal_files/visited_folder.ts";
 import { commandKindOf, restoredFolderOf, undoneBy } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { foldersAbove, quoteFolder, toName } from "../../protocol/records/name.ts";
+import { foldersAbove, toName } from "../../protocol/records/name.ts";
 import { deployDepthIn, deployDepthOf, type Origin, originOf, putByOf } from "../../protocol/records/origin.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
@@ -24,11 +24,6 @@ type Command = FoundCommand & Origin & { readonly stamp: Stamp };
 export interface SiteDeploy {
   readonly id: string;
   readonly folder: string;
-}
-
-/** The command that restores the folder of a deploy as it was before, as far as the versions are kept. */
-export function restoreCommandOf({ id, folder }: SiteDeploy): string {
-  return `ring restore ${folder === "" ? "/" : quoteFolder(folder)} --at ${id}`;
 }
 
 /** Finds the deploys of sites in one store. */

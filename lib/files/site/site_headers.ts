@@ -327,6 +327,7 @@ export function headersProblem(bytes: Uint8Array): string | undefined {
     return "It is compressed, so the servers could not read its passwords: upload it as plain text";
   }
   const { belowColon, flaw = belowColon, stackedLine } = new SiteHeaders(decodeText(bytes));
+  // deno-lint-ignore ring/no-text-match -- The parser gives this very constant.
   if (flaw?.reason === notUtf8) {
     return "It is not in UTF-8, so passwords in it would protect nothing: save it as UTF-8";
   }

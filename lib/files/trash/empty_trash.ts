@@ -44,7 +44,7 @@ export async function emptyTrash(
   { request, deploys }: { readonly request: EmptyRequest; readonly deploys: readonly Deploy[] },
 ): Promise<EmptyAnswer | ErrorAnswer> {
   const lack = await backend.past.findLack();
-  if (lack !== undefined) return { type: "ERROR", status: 503, error: lack };
+  if (lack !== undefined) return { type: "ERROR", status: 503, ...lack };
   const page = await backend.past.trash.readNames(request);
   const planned: Purge[] = [];
   const turns = new Turns();

@@ -2,6 +2,8 @@
  * Finds the logs that an SQLite database had at an earlier time. A restore has to change them with it
  * (`sqlite_files.ts`).
  */
+import { explain } from "../../protocol/advice.ts";
+import type { Explained } from "../../protocol/codes.ts";
 import { logsOf, startsLikeDatabase } from "../../file_kinds/sqlite_files.ts";
 import type { PlannedStep } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
@@ -47,9 +49,10 @@ export async function findLogSteps(
 }
 
 /** The error for a database whose log of that time was dropped. */
-export const forgottenLogText =
-  "This server no longer has the log that this database had then, so rows may be missing. " +
-  "`ring get` with --at downloads the database alone";
+export const forgottenLog: Explained = explain(
+  "This server no longer has the log that this database had then, so rows may be missing",
+  { code: "lostDatabaseLog" },
+);
 
 /** Whether a version is an SQLite database that is not encrypted. */
 export async function isDatabase(past: DatabasePast, { sha256, size }: FileRecord): Promise<boolean> {

@@ -10,7 +10,7 @@ import { purgedBefore } from "../../storage/versions/version_rules.ts";
 import type { Files, Refusal } from "../backend.ts";
 import { nameForms, receiveBytes } from "../file_request.ts";
 import { isDue, isMissing } from "../missing.ts";
-import type { Problem } from "../problem.ts";
+import { asRefusal, type Problem } from "../problem.ts";
 import { spansForMark } from "./deployed_spans.ts";
 import { factsToRestore } from "./past_steps.ts";
 
@@ -39,7 +39,7 @@ export function refuseOverDue(backend: Files, name: string): Refusal | undefined
 /** Answers a GET of one version of a file. */
 export async function openVersion(backend: Files, { item, stamp }: Version): Promise<Answered> {
   const type = "GET";
-  const refuse = ({ status, detail }: Problem): Answered => ({ answer: { type, item, status, error: detail } });
+  const refuse = (problem: Problem): Answered => ({ answer: { type, item, ...asRefusal(problem) } });
   const purged = await backend.past.refusePurged({ name: item, stamp });
   if (purged !== undefined) return refuse(purged);
   const record = backend.past.versions(item).find((record) => record.stamp === stamp);

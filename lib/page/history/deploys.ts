@@ -5,13 +5,13 @@ import { countText } from "../../runtime/counts.ts";
 import { isLive as isLiveMember } from "../../status/members.ts";
 import { formatExactly, formatMoment } from "../../status/units.ts";
 import { home, isOutsideSite, publicUrl, ringUrl } from "../addresses.ts";
+import { inPageWords } from "../advice.ts";
 import { beginCommand, call, type Done } from "../command.ts";
 import { copyLine } from "../controls/copy_line.ts";
 import { icon } from "../controls/icon.ts";
 import { pressButton } from "../controls/presses.ts";
 import { ask } from "../controls/question.ts";
 import { readJson } from "../read_json.ts";
-import { inPageWords } from "../reasons.ts";
 import type { Ring } from "../servers/ring.ts";
 import { element, find, replaceContent } from "../shared/element.ts";
 import { authorOf } from "./authors.ts";
@@ -162,7 +162,7 @@ export class Deploys {
     if ("error" in plan) return onDone({ text: `Not made live: ${plan.error}` });
     const { files, deleted = 0, refusal } = plan.json;
     const place = folder || "the site";
-    if (refusal !== undefined) return onDone({ text: `Not made live: ${inPageWords(refusal)}` });
+    if (refusal !== undefined) return onDone({ text: `Not made live: ${inPageWords(refusal, plan.json)}` });
     const moment = formatExactly(Date.parse(made));
     const effect = files === 0
       ? `This changes no file: ${place} has the files of ${moment} already.`

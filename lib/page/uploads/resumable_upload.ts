@@ -6,7 +6,6 @@
  * A large file begins with a sample in place of the hash, which the page computes meanwhile.
  */
 import { sha256 } from "@noble/hashes/sha2";
-import { sizeText } from "../../runtime/counts.ts";
 import { home, ringUrl } from "../addresses.ts";
 import { reasonIn } from "../command.ts";
 import type { NamedFile } from "./dropped.ts";
@@ -148,7 +147,7 @@ class ResumableUpload {
       if (this.#offset > before || !isRefused) refusals = 0;
       const obstacle = isRefused && web === home ? await onRefusal(status, ++refusals) : undefined;
       if (!(obstacle || mayRetry(answer) || isOutOfStep || isProxyLimit || isShutOut)) {
-        return this.#giveUp(reasonOf(answer), answer.status);
+        return this.#giveUp(reasonIn(answer.status, answer.responseText), answer.status);
       }
       if (this.#offset > before) waitMs = pauseMs.first;
       else if (this.#isSending) this.#patchBytes = Math.max(this.#patchBytesMin, Math.floor(this.#patchBytes / 2));
@@ -228,12 +227,6 @@ class ResumableUpload {
     }
     return { type: "failed", reason, status };
   }
-}
-
-function reasonOf(answer: XMLHttpRequest): string {
-  const reason = reasonIn(answer.status, answer.responseText);
-  const bytesMax = answer.status === 413 ? answer.getResponseHeader("Tus-Max-Size") : null;
-  return bytesMax === null ? reason : reason.replace(`${bytesMax} bytes`, sizeText(+bytesMax));
 }
 
 /** Whether the hash of a file takes so long that its upload should begin without it. */

@@ -80,7 +80,7 @@ export function withReport(
   const before = backups.find((backup) => isSameFolder(backup, report));
   const others = backups.filter((backup) => backup !== before);
   if (report.failure === undefined || report.held !== undefined) return [asComplete(report, before), ...others];
-  const { held: _, ...earlier } = before ?? report;
+  const { held: _held, code: _code, ...earlier } = before ?? report;
   // A run ends the lateness of a backup that was never complete. An earlier dismissal must not hide this failure.
   const isNews = before && (isDismissed?.(before) || (!before.doneAt && troubleOf(before, report.triedAt) === "late"));
   return [{ ...earlier, ...report, ...(isNews && { watchedAt: report.triedAt }) }, ...others];

@@ -26,6 +26,7 @@ import {
   textUpTo,
 } from "../field.ts";
 import { isLongerThan } from "../records/name.ts";
+import { codeOfOldSentence, readCode } from "../wire/code_fields.ts";
 import { ProtocolError } from "../wire/protocol_error.ts";
 import { backupsMax, currentBackups, intervalsMax, isSameFolder } from "./backup_states.ts";
 
@@ -62,11 +63,16 @@ export const emptyMirrorList: MirrorList = { mirrors: [], events: [], backups: [
 
 const readText = textUpTo(textBytesMax);
 const states = ["current", "behind", "stuck"] as const;
+const readStuckFields = objectOf({ name: readText, reason: readText }, { code: readCode });
+const readStuck: typeof readStuckFields = (value, at) => {
+  const stuck = readStuckFields(value, at);
+  return stuck.code === undefined ? { ...stuck, ...codeOfOldSentence(stuck.reason) } : stuck;
+};
 const reported = {
   /** How many files wait for their transfer, without the stuck ones. */
   waiting: readCount,
   /** The first stuck files and folders, by their names in the folder. The name is empty for the whole folder. */
-  stuck: listOf(objectOf({ name: readText, reason: readText }), stuckNamedMax),
+  stuck: listOf(readStuck, stuckNamedMax),
   stuckCount: readCount,
 };
 const reportedOptions = {
@@ -122,6 +128,8 @@ export const readMirrorReport = objectOf({
 const backupResult = {
   /** Why it has failed; absent if it is complete. */
   failure: readText,
+  /** The code of `failure`, if it has one. */
+  code: readCode,
   /** How often a timer runs it, in milliseconds; absent if that is unknown. */
   periodMs: readCount,
   /** The dated folder that stays after a large cleanup. The backup is complete then, and `failure` only explains this. */

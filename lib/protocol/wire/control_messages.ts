@@ -17,9 +17,14 @@ import {
   textThat,
   textUpTo,
 } from "../field.ts";
+import { codeFields, errorFields } from "./code_fields.ts";
 
-/** The `error` of a server that is stopping. It is the same in all releases. */
-export const stoppingError = "This server is leaving the ring; ask another";
+/** The refusal of a server that is stopping. */
+export const stoppingRefusal = {
+  status: 503,
+  error: "This server is leaving the ring; ask another",
+  code: "stopping",
+} as const;
 
 /** The most names in either list of the answer to a VERIFY: both fit in a frame, even if every byte is escaped. */
 export const verifyNamesMax = 64;
@@ -44,7 +49,7 @@ export const controlRequests = {
 };
 
 /** The member that has left or was removed. A FORGET gets 404 if there is no such member, and 409 if it is not gone. */
-const readMemberAnswer = objectOf({ status: readStatus }, { id: readId, address: readAddress, error: readError });
+const readMemberAnswer = objectOf({ status: readStatus }, { id: readId, address: readAddress, ...errorFields });
 
 /** Names of damaged files. The names themselves may be damaged and invalid. */
 const readDamagedNames = listOf(textUpTo(nameBytesMax), verifyNamesMax);
@@ -68,7 +73,7 @@ export const controlAnswers = {
   ROTATE: objectOf({ status: oneOf([200, 409, 503]) }, { error: readError }),
   GC: objectOf(
     { status: oneOf([200, 409, 503, 504]) },
-    { dropped: readCount, error: readError } satisfies ReadersOf<Omit<CollectAnswer, "type" | "status">>,
+    { dropped: readCount, ...errorFields } satisfies ReadersOf<Omit<CollectAnswer, "type" | "status">>,
   ),
   /** The result for one server. The status is 503 if it is stopping, or another VERIFY is running. */
   VERIFY: objectOf({ status: oneOf([200, 503]) }, {
@@ -84,12 +89,13 @@ export const controlAnswers = {
     missing: readTrue,
     /** Absent if no older version was found damaged. */
     versions: readDamagedVersions,
-    error: readError,
+    ...errorFields,
   }),
   /** The answer to a frame that is not a request, or is malformed. */
   ERROR: objectOf({ status: readStatus, error: readError }, {
     /** The request has to wait for something that the server is about to finish: the client should retry. */
     busy: readTrue,
+    ...codeFields,
   }),
 };
 

@@ -38,6 +38,7 @@ import { readDeployLabel } from "../records/deploy_names.ts";
 import { readSeries } from "../records/facts.ts";
 import { quoteText } from "../records/name.ts";
 import { readUnreached } from "../unreached.ts";
+import { codeFields, errorFields } from "./code_fields.ts";
 import { inCommand } from "./history_messages.ts";
 import { readPatch } from "./piece_messages.ts";
 import { ProtocolError } from "./protocol_error.ts";
@@ -170,7 +171,7 @@ const readPacked = objectOf({ sha256: readDigest, contentType: readContentType, 
 /** Every live server has all files of the pack, or `error` has the reason of a failure. */
 export type PackAnswer = Message<typeof packAnswers>;
 export const packAnswers = {
-  PACK: objectOf({ status: readStatus }, { files: listOf(readPacked, packedFilesMax), error: readError }),
+  PACK: objectOf({ status: readStatus }, { files: listOf(readPacked, packedFilesMax), ...errorFields }),
 };
 
 // The core makes a `FileAnswer`, and so declares it. `size` and `length` are sent only in the answer to a GET.
@@ -188,10 +189,10 @@ const fileOptions = {
   replaced: readCount,
   changed: listOf(readName, changedNamesMax),
   // The size of a frame limits their number.
-  refused: listOf(objectOf({ item: readName, status: readStatus, error: readError }), listedFilesMax),
+  refused: listOf(objectOf({ item: readName, status: readStatus, error: readError }, codeFields), listedFilesMax),
   madePrivate: listOf(textUpTo(nameBytesMax + 1), changedNamesMax),
   linkNews: listOf(readError, changedNamesMax),
-  error: readError,
+  ...errorFields,
 } satisfies ReadersOf<Omit<FileAnswer, "type" | "size" | "length" | keyof typeof fileFields>>;
 
 const readAnswer = objectOf(fileFields, fileOptions);

@@ -13,7 +13,6 @@ import {
   readCount,
   readDate,
   readDigest,
-  readError,
   readLabel,
   readMore,
   readName,
@@ -27,6 +26,7 @@ import {
 import { isCommandId, isCommandIdStart } from "../records/command_id.ts";
 import { readComputerName } from "../records/facts.ts";
 import { whatBytesMax } from "../records/origin.ts";
+import { errorFields } from "./code_fields.ts";
 import { isJsonObject } from "./frame.ts";
 
 /** The most commands in one page of the log. */
@@ -215,7 +215,7 @@ export const historyAnswers = {
     rival: readCommandId,
     /** Present if the command has deployed a site: its folder. The client has to carry out all steps as one deploy. */
     site: textUpTo(nameBytesMax),
-    error: readError,
+    ...errorFields,
   }),
   /** The `versions` are in the order in which they were replaced. */
   ENDED: objectOf({ status, versions: listOf(readEnded, pageRecordsMax), keptFrom: readCount }, {

@@ -13,6 +13,7 @@ import {
   readName,
   readTrue,
 } from "../field.ts";
+import { codeFields } from "./code_fields.ts";
 import { ProtocolError } from "./protocol_error.ts";
 
 /** The most gains in a verdict, and the most names in a gain. */
@@ -76,6 +77,7 @@ const readGain = objectOf({ count: readCount, names: listOf(readName, gainedName
 
 const verdict = {
   refusal: readError,
+  ...codeFields,
   /** Whether the ring refuses the change only for now, as with the status 503. */
   isTemporary: readTrue,
   ...effects,

@@ -289,7 +289,9 @@ function decode<T extends Incoming | Reply | ClientAnswer>(
   }
   const read = readers.get(type);
   if (read === undefined) {
-    throw new ProtocolError(400, `Cannot handle ${quoteText(type)}: this message type is unknown`);
+    throw new ProtocolError(400, `Cannot handle ${quoteText(type)}: this message type is unknown`, {
+      code: "unknownRequest",
+    });
   }
   const message = read(value, type);
   if (size !== undefined) checkBody(message, size);

@@ -1,14 +1,15 @@
 import { portDefault } from "../../ring/address.ts";
+import { type Coded, CodedError } from "../codes.ts";
 
 /**
  * The other side has sent something invalid. The reader answers with `status` and the message, then closes the
  * connection: after a bad frame it is unknown where the next one begins.
  */
-export class ProtocolError extends Error {
+export class ProtocolError extends CodedError {
   override readonly name = "ProtocolError";
 
   /** `status` is an HTTP status: 400 for malformed input, 413 above a limit, 401 without the secret. */
-  constructor(readonly status: 400 | 401 | 413, message: string, options?: ErrorOptions) {
+  constructor(readonly status: 400 | 401 | 413, message: string, options?: ErrorOptions & Coded) {
     super(message, options);
   }
 }

@@ -16,6 +16,7 @@ import type { Buffer } from "node:buffer";
 import { isIP } from "node:net";
 import { connect, type ConnectionOptions, createServer, type PeerCertificate, type TLSSocket } from "node:tls";
 import { selfSignedName } from "../../certificates/certificate.ts";
+import { isFault } from "../../runtime/system_faults.ts";
 import { optional } from "../field.ts";
 import { ByteDuplex, ConnectionError, SocketStream } from "./byte_stream.ts";
 import { type Credentials, type CredentialTexts, dayOf } from "./credentials.ts";
@@ -313,7 +314,7 @@ function connectReason(
 /** Explains why a TLS connection to this server failed. */
 export function acceptReason(error: Error): string {
   // The other side has sent a TLS alert.
-  if (/\bfatal alert: (UnknownCA|BadCertificate|Certificate\w+)/.test(error.message)) {
+  if (isFault(error, "certificateRejected")) {
     return "The other side does not accept this server's certificate: is it from an authority that the other side " +
       "trusts, for the host that it connects to, and not expired?";
   }

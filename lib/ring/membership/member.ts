@@ -446,7 +446,9 @@ export class Membership {
       intended: self,
       uptime: this.#uptime,
       error: `The server at ${localAddressOf(this.self?.address ?? "")} has run for longer with the same identity. ` +
-        "One of the two data folders is a copy: start this server with an empty --data",
+        "One of the two data folders is a copy",
+      code: "cannotJoin",
+      args: { why: "copy" },
     };
   }
 

@@ -254,7 +254,7 @@ function answerWith(record: FileRecord | undefined, answer: Answer): void {
 
 function answerWithFetched(fetched: FetchedFile, answer: Answer): void {
   if (fetched.outcome === "stored") return answerWith(fetched.record, answer);
-  if (fetched.outcome === "failed") return answer(503, { error: fetched.error });
+  if (fetched.outcome === "failed") return answer(503, { error: fetched.error, code: "unavailable" });
   const { elsewhere } = fetched;
   answer(200, describeFile(elsewhere.record), elsewhere);
 }

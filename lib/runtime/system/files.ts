@@ -1,5 +1,6 @@
 /** Calls of the file system that differ between the systems. */
 import { readVariable } from "../permissions.ts";
+import { parseSystemError } from "../system_faults.ts";
 import { type System, system } from "./system.ts";
 
 /** The absolute path without links, with slashes. */
@@ -12,10 +13,9 @@ export function userFolder(kind: "config" | "cache"): string | undefined {
   return system.userFolder(kind, readVariable);
 }
 
-/** Whether an error of the system is of this kind. Deno has the number only in the message. */
+/** Whether an error of the system is of this kind. */
 export function isSystemError(error: unknown, kind: keyof System["errors"]): boolean {
-  const number = error instanceof Error ? / \(os error (\d+)\)/.exec(error.message)?.[1] : undefined;
-  return system.errors[kind].includes(Number(number));
+  return system.errors[kind].includes(parseSystemError(error)?.number ?? 0);
 }
 
 /** Throws the error of a sync, unless the disk cannot sync at all. Many network shares cannot. */

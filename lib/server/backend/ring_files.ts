@@ -69,8 +69,8 @@ export class RingFiles implements ServedFolder {
 
   /** The core knows only that no server had space. */
   #explain(answered: Answered): Answered {
-    const error = answered.answer.status === 507 ? describeProtection(this.#options.driver) : undefined;
-    return error === undefined ? answered : { answer: { ...answered.answer, error } };
+    const reason = answered.answer.status === 507 ? describeProtection(this.#options.driver) : undefined;
+    return reason === undefined ? answered : { answer: { ...answered.answer, ...reason } };
   }
 
   putRefusal(name: string, size = 0, options?: NameOptions): Refusal | undefined {

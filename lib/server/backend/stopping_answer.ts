@@ -2,11 +2,8 @@
 import type { Files } from "../../files/backend.ts";
 import type { ClientAnswer } from "../../protocol/requests.ts";
 import type { FrameConnection } from "../../protocol/wire/connection.ts";
-import { stoppingError } from "../../protocol/wire/control_messages.ts";
+import { stoppingRefusal } from "../../protocol/wire/control_messages.ts";
 import type { Incoming } from "../../protocol/wire/messages.ts";
-
-/** The answer to new requests while the server stops. */
-export const stoppingRefusal = { status: 503, error: stoppingError } as const;
 
 /** The requests that are refused from the beginning of a stop, as their commands need the server for longer. */
 const lasting: readonly Incoming["type"][] = ["WATCH", "VERIFY", "ROTATE"];

@@ -1,11 +1,13 @@
 /**
- * The answers to a write that has no space. All say "no room left", which clients look for. Those to a restore advise
+ * The answers to a write that has no space. Those to a restore advise
  * no purge. Only a known client that may read a folder learns its name.
  */
 import type { Refusal } from "../../files/backend.ts";
 import { currentRequester } from "../../files/client_changes.ts";
+import { explain } from "../../protocol/advice.ts";
+import type { Arguments, Explained } from "../../protocol/codes.ts";
 import { bringsBack } from "../../protocol/records/command_kind.ts";
-import { quoteFolder, quotePath } from "../../protocol/records/name.ts";
+import { quotePath } from "../../protocol/records/name.ts";
 import { utcText } from "../../ring/utc_text.ts";
 import { sizeText } from "../../runtime/counts.ts";
 import { FileTooLargeError, type Lack, type NewBody, StoreFullError } from "../../storage/store.ts";
@@ -16,10 +18,10 @@ type StoreReader = Pick<Driver, "read">;
 
 /** The answer to a PUT that does not fit on this server. */
 export function refusalForLack(lack: Lack, driver: StoreReader): Refusal {
-  const error = lack === "quota"
-    ? "This server has no room left within its quota: delete files, or raise --max-bytes or --max-files"
+  const reason = lack === "quota"
+    ? explain("This server has no room left within its quota", { code: "noSpace", args: { limit: "quota" } })
     : describeProtection(driver, { isCause: lack === "protection" }) ?? describeFullDisk(driver);
-  return { status: 507, error };
+  return { status: 507, ...reason };
 }
 
 /**
@@ -31,7 +33,8 @@ export function admitMissing(name: string, { known, freshness, reserve }: Driver
   const record = freshness.isFirstFile(name) ? undefined : known.newest(name, undefined);
   const release = record === undefined ? () => {} : reserve.admit(record);
   if (release !== undefined) return { [Symbol.dispose]: release };
-  return { status: 507, error: "This server has no room left beside its reserve for the site (--site-reserve)" };
+  const error = "This server has no room left beside its reserve for the site (--site-reserve)";
+  return { status: 507, ...explain(error, { code: "noSpace", args: { limit: "reserve" } }) };
 }
 
 /** The answer to small files that would take the space of versions, although the rest of their change cannot fit. */
@@ -41,47 +44,41 @@ export function refuseSmallFiles(files: Pick<NewBody, "size" | "following">, dri
 }
 
 /**
- * The reason for a refusal and the ways out, if protected copies take space. Notes the refusal for the status.
+ * The reason for a refusal, if protected copies take space. Notes the refusal for the status.
  * `isCause` if the copies are known to have caused it.
  */
-export function describeProtection(driver: StoreReader, { isCause = false } = {}): string | undefined {
+export function describeProtection(driver: StoreReader, { isCause = false } = {}): Explained | undefined {
   const { places, ms, hasQuota } = driver.read(({ protection }) => {
     const { places, ms, hasQuota } = protection;
     if (places.length > 0 || isCause) protection.refusedAt = Date.now();
     return { places, ms, hasQuota };
   });
   if (places.length === 0 && !isCause) return undefined;
-  const enlarge = `give it more disk space (${hasQuota ? "--max-bytes, or a larger disk" : "a larger disk"})`;
-  if (ms > 0) {
-    return "This server has no room left, because --keep-at-least protects deleted and overwritten files. If they " +
-      "were changed by mistake, see `ring log`, and run `ring undo`. Otherwise " +
-      `${enlarge}, wait until the protection ends, or shorten it`;
+  const refuse = (reason: string, args: Omit<Arguments["protectedSpace"], "hasQuota">) =>
+    explain(`This server has no room left${reason}`, { code: "protectedSpace", args: { ...args, hasQuota } });
+  if (ms > 0) return refuse(", because --keep-at-least protects deleted and overwritten files", { by: "keepAtLeast" });
+  if (places.length === 0) {
+    return refuse(" for this file beside the last copy of the one that it replaces", { by: "lastCopy" });
   }
   const client = currentRequester();
-  if (places.length === 0) {
-    return `This server has no room left for this file beside the last copy of the one that it replaces: ${enlarge}`;
-  }
   const largest = places.find(({ place }) =>
     client !== undefined && !client.isGuest && client.mayRead?.(place) !== false
   );
   if (largest === undefined || bringsBack(client ?? {})) {
-    return "This server has no room left, as it protects recently deleted and overwritten files. " +
-      `Its owner can ${enlarge}, or see \`ring status\``;
+    return refuse(", as it protects recently deleted and overwritten files", { by: "recent" });
   }
   const { place, areDeleted, bytes, lastEnded } = largest;
   const until = driver.read(({ protection }) => protection.endFor(lastEnded));
-  return `This server has no room left. It protects ${sizeText(bytes)} of ${areDeleted ? "deleted" : "overwritten"} ` +
-    `files in ${quotePath(place)} until ${utcText(until)}, so that they can be restored. To free that ` +
-    `space now, and lose them: \`ring purge ${quoteFolder(place)} ${
-      areDeleted ? "--deleted" : "--older"
-    }\`. Or ${enlarge}`;
+  const by = areDeleted ? "deleted" : "overwritten";
+  const files = `${sizeText(bytes)} of ${by} files in ${quotePath(place)}`;
+  return refuse(`. It protects ${files} until ${utcText(until)}, so that they can be restored`, { by, folder: place });
 }
 
-function describeFullDisk(driver: StoreReader): string {
+function describeFullDisk(driver: StoreReader): Explained {
   const bytes = driver.read((store) => store.deletedBytes);
   const deleted = `. Deleted files take ${sizeText(bytes)}, but are evicted only for an upload of known size that ` +
     "then fits";
-  return fullDiskRefusal.error + (bytes > 0 ? deleted : "");
+  return { ...fullDiskRefusal, error: fullDiskRefusal.error + (bytes > 0 ? deleted : "") };
 }
 
 /** The answer if the store cannot take a body now, but works; `undefined` for other errors. */

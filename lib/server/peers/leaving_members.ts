@@ -1,4 +1,6 @@
 /** Removes members: finds the one that a FORGET names, and sends a LEAVE for the web UI, which can stop any server. */
+import { explain } from "../../protocol/advice.ts";
+import { pickCode } from "../../protocol/codes.ts";
 import type { ListedMember, MemberAnswer } from "../../protocol/requests.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
@@ -23,14 +25,13 @@ export function findGone(members: readonly ListedMember[], text: string): Member
   const gone = meant.filter((member) => !isLive(member));
   const [member, second] = gone;
   if (second !== undefined) {
-    const quoted = JSON.stringify(text);
-    const error = `${gone.length} servers match ${quoted}; give the ID of one, from \`ring status\``;
-    return { type, status: 409, error };
+    const error = `${gone.length} servers match ${JSON.stringify(text)}`;
+    return { type, status: 409, ...explain(error, { code: "ambiguousServer" }) };
   }
   if (member !== undefined) return { type, status: 200, id: member.id, address: member.address };
   const [live] = meant;
   if (live === undefined) {
-    return { type, status: 404, error: "No server has this address, name or ID: `ring status` lists the servers" };
+    return { type, status: 404, ...explain("No server has this address, name or ID", { code: "unknownServer" }) };
   }
   const { id, address, status } = live;
   return { type, status: 409, id, address, error: `${localAddressOf(address)} is ${status}; stop it first` };
@@ -54,13 +55,13 @@ export async function askToLeave(
   const type = "LEAVE";
   const member = members.find((member) => member.address === address);
   if (member === undefined || !isLive(member)) {
-    return { type, status: 404, error: "No live server has this address: `ring status` lists the servers" };
+    return { type, status: 404, ...explain("No live server has this address", { code: "unknownServer" }) };
   }
   try {
     const request = { type, safely: true } as const;
     const answer = await dialler.ask(address, request, { stallMs: leaveMsMax });
     if (answer?.type === type) return { ...answer, id: member.id, address };
-    if (answer?.type === "ERROR") return { type, status: answer.status, error: answer.error };
+    if (answer?.type === "ERROR") return { type, status: answer.status, error: answer.error, ...pickCode(answer) };
   } catch (error) {
     log.debug(() => `cannot ask ${address} to leave: ${String(error)}`);
   }

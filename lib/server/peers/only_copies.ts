@@ -6,9 +6,10 @@
  * reserve for the site.
  */
 import { setTimeout as delay } from "node:timers/promises";
+import { explain } from "../../protocol/advice.ts";
 import type { ErrorAnswer, StatusAnswer } from "../../protocol/requests.ts";
 import { countText } from "../../runtime/counts.ts";
-import { deletionText, nameOf } from "../../status/problem_words.ts";
+import { nameOf } from "../../status/problem_words.ts";
 import type { Activity } from "../../status/traffic/activity.ts";
 import { askMember, type Dialler } from "./dialler.ts";
 import type { MemberList } from "./member_list.ts";
@@ -70,10 +71,9 @@ export class OnlyCopies {
     const movedAt = mark === wait?.mark ? wait.movedAt : performance.now();
     if (performance.now() - movedAt >= stallMsMax[isFull ? "full" : "fetching"]) {
       this.#wait = undefined;
-      const reason = isFull ? "is full. Free disk space there, or add a server" : "makes no progress. See ring status";
-      const error = `It has the only copy of about ${countText(files, "file")}, and ${server} ${reason}. To leave ` +
-        `anyway, run ring leave --yes, and keep the data folder. The files are missing then. ${deletionText}`;
-      return { type: "ERROR", status: 409, error };
+      const reason = isFull ? "is full. Free disk space there, or add a server" : "makes no progress";
+      const error = `It has the only copy of about ${countText(files, "file")}, and ${server} ${reason}`;
+      return { type: "ERROR", status: 409, ...explain(error, { code: "onlyCopies", args: { of: "files", isFull } }) };
     }
     // The server does not leave at the end of this pause: the user may have cancelled the command.
     if (wait !== undefined) await delay(repeatMs);

@@ -9,7 +9,7 @@
 import { Buffer } from "node:buffer";
 import { connectTcp } from "../../protocol/wire/opening.ts";
 import { stallMs } from "../../protocol/wire/stall.ts";
-import { messageOf } from "../../runtime/errors.ts";
+import { connectionReason, findCertificateFault } from "../../runtime/system_faults.ts";
 import { BucketError } from "./bucket_error.ts";
 import type { Patience } from "./bucket_types.ts";
 import { type BodyLength, bodyLengthOf, type ResponseHead, ResponseReader } from "./response_reader.ts";
@@ -347,26 +347,15 @@ class OpenConnection {
   }
 }
 
-/** Why a connection fails, by the messages of Deno. */
-const reasons: readonly (readonly [RegExp, string])[] = [
-  [/^Connection refused/, "nobody listens there"],
-  [/^(Connection reset|Broken pipe|Connection aborted|unexpected eof)/i, "it has closed the connection"],
-  [/Temporary failure in name resolution/, "the name server does not answer"],
-  [/^failed to lookup address|^No address/, "no host of this name is known"],
-  [/^(No route to host|Network is unreachable)/, "there is no route to it"],
-];
-
 /** The error for a broken connection to a store. A missing permission is for the caller. */
 function failureOf(cause: unknown, { host }: URL): Error {
   if (cause instanceof Deno.errors.NotCapable) return cause;
-  const message = messageOf(cause);
-  const [, fault] = /^invalid peer certificate: (.*)/.exec(message) ?? [];
+  const fault = findCertificateFault(cause);
   if (fault !== undefined) {
     const text = `The certificate of the store at ${host} is not valid: ${fault}`;
     return new BucketError("failed", text, { cause });
   }
-  const [, reason = message] = reasons.find(([pattern]) => pattern.test(message)) ?? [];
-  const text = `The store at ${host} does not answer: ${reason}`;
+  const text = `The store at ${host} does not answer: ${connectionReason(cause)}`;
   return new BucketError("unavailable", text, { cause });
 }
 

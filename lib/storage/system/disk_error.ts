@@ -11,6 +11,7 @@
  */
 import { constants } from "node:os";
 import { ignoring } from "../../runtime/errors.ts";
+import { parseSystemError } from "../../runtime/system_faults.ts";
 import { timeAction } from "./action_times.ts";
 import { FileTooLargeError, StoreDamagedError, StoreFailedError, StoreFullError, StoreOpenError } from "../store.ts";
 
@@ -76,6 +77,8 @@ export function isMisfit(error: unknown): boolean {
 export const fullDiskRefusal = {
   status: 507,
   error: "There is no room left on this server's disk: free some disk space",
+  code: "noSpace",
+  args: { limit: "disk" },
 } as const;
 
 /** Creates the error for a full disk. */
@@ -168,6 +171,5 @@ export function codeOf(error: unknown): string | undefined {
   if ("code" in error && typeof error.code === "string") {
     return /^(ERR_SQLITE_ERROR|E[A-Z0-9]+)$/.test(error.code) ? error.code : undefined;
   }
-  const [, number] = /\(os error (\d+)\)/.exec(error.message) ?? [];
-  return number === undefined ? undefined : errorNames.get(Number(number));
+  return errorNames.get(parseSystemError(error)?.number ?? 0);
 }

@@ -246,7 +246,10 @@ export async function readBackupList(folder: string): Promise<readonly BackedFil
     }
     if (error instanceof SyntaxError || error instanceof ProtocolError) {
       const reason = error instanceof SyntaxError ? "it is not JSON" : error.message;
-      throw new LocalError(`Cannot ${what}: line ${number} is damaged (${reason})${advice}`, { cause: error });
+      throw new LocalError(`Cannot ${what}: line ${number} is damaged (${reason})${advice}`, {
+        cause: error,
+        code: "damaged",
+      });
     }
     throw localFailure(error, what);
   }

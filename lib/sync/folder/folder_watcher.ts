@@ -18,6 +18,7 @@ import { messageOf } from "../../runtime/errors.ts";
 import { refuseWithoutPrompt } from "../../runtime/permissions.ts";
 import { system } from "../../runtime/system/system.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { isFault } from "../../runtime/system_faults.ts";
 import { FolderActivity, isJustWritten } from "./folder_activity.ts";
 import type { FolderEvent } from "./watches.ts";
 import { infoOf } from "./folder_survey.ts";
@@ -255,12 +256,9 @@ export class FolderWatcher implements Disposable {
 
 /** The end of the sentence about a watch that the system has refused. */
 function adviceFor(failure: unknown): string {
-  const message = messageOf(failure);
-  if (/too many open/i.test(message)) {
-    return "; to change this, raise fs.inotify.max_user_instances";
-  }
-  const isLimit = /watch limit|no space/i.test(message);
-  return isLimit ? "; to change this, raise fs.inotify.max_user_watches" : `: ${message}`;
+  if (isFault(failure, "tooManyOpen")) return "; to change this, raise fs.inotify.max_user_instances";
+  const isLimit = isFault(failure, "watchLimit");
+  return isLimit ? "; to change this, raise fs.inotify.max_user_watches" : `: ${messageOf(failure)}`;
 }
 
 /** Whether other machines may change the files of a folder. On other systems than Linux, only a scan finds out. */

@@ -34,6 +34,7 @@ export function assertDiskMounted(path: string, configuration = userFolder("conf
     throw new LocalError(
       `Cannot use ${quotePath(path)}: it was on a disk at ${quotePath(above)}, which is not mounted ` +
         `now. Mount that disk; or if it is gone for good, delete ${noteOf(above)}`,
+      { code: "notMounted" },
     );
   }
   const used = usedOn(mountPoint);

@@ -17,6 +17,7 @@
  * The events of the system are a parameter, so that tests can send them late, twice or never.
  */
 import { system } from "../../runtime/system/system.ts";
+import { isFault } from "../../runtime/system_faults.ts";
 import { isMissing } from "../local_error.ts";
 
 /** An event of the system, about files or folders. */
@@ -161,7 +162,7 @@ export class Watches implements Disposable {
         return;
       } catch (error) {
         // Deno cannot report a name that is not UTF-8, and goes on with the next event.
-        const isName = error instanceof TypeError && error.message.includes("UTF-8");
+        const isName = error instanceof TypeError && isFault(error, "notUtf8");
         if (!isName) this.failure ??= error;
         onEvent({ kind: "other", paths: [], flag: "rescan" });
         if (!isName) return;

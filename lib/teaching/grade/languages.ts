@@ -8,6 +8,7 @@
 import { addAbortListener } from "node:events";
 import { basename, dirname, extname, join, resolve } from "node:path";
 import { programs } from "../../runtime/system/processes.ts";
+import { parseSystemError } from "../../runtime/system_faults.ts";
 import { decodeText } from "../../runtime/text.ts";
 import { Child, type Command, SetupError } from "./child.ts";
 import { endingsOf, findProgram, languageOf, listFolder, type SourceFiles } from "./find_program.ts";
@@ -132,7 +133,7 @@ export async function prepareProgram(given: string, workplace: Workplace): Promi
   } catch (error) {
     // For example a broken link, or a missing permission. The other programs of a class go on.
     if (!(error instanceof Error && "code" in error)) throw error;
-    throw new SetupError(`It cannot be read: ${error.message.replace(/ \(os error.*/s, "")}.`);
+    throw new SetupError(`It cannot be read: ${parseSystemError(error)?.text ?? error.message}.`);
   }
 }
 

@@ -123,7 +123,7 @@ async function readPage(
   const since = query.has("at") ? readTime(query.get("at") ?? "") : 0;
   if (since === undefined) throw new StatusError(400, "Give a time: at=2026-12-19T10:00");
   const lack = standIn ? undefined : await past.findLack();
-  if (lack !== undefined) throw new StatusError(503, lack);
+  if (lack !== undefined) throw new StatusError(503, lack.error, lack);
   const request = { type: "DELETED", prefix: readPlace(query), after, since } as const;
   const page = await (standIn?.deleted(request) ?? past.trash.list(request));
   const choose = async (files: readonly DeletedFile[] = []) => {

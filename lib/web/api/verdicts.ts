@@ -2,6 +2,7 @@
 import type { FileChange } from "../../files/backend.ts";
 import type { Problem } from "../../files/problem.ts";
 import { walk } from "../../files/walk.ts";
+import { pickCode } from "../../protocol/codes.ts";
 import type { VerdictCounts } from "../../protocol/http_replies.ts";
 import { isInternalFile, isWithin, nameError, toName } from "../../protocol/records/name.ts";
 import type { Verdict } from "../../protocol/requests.ts";
@@ -11,8 +12,9 @@ import { jsonReply, type Reply } from "../http/reply.ts";
 import type { ActionContext } from "./actions.ts";
 
 /** Counts the files of a verdict. */
-export function countsOf({ refusal, opened, closed, otherPasswords, gains }: Verdict): VerdictCounts {
-  return { refusal, opened: opened?.count, closed: closed?.count, otherPasswords: otherPasswords?.count, gains };
+export function countsOf({ refusal, opened, closed, otherPasswords, gains, ...rest }: Verdict): VerdictCounts {
+  const counts = { opened: opened?.count, closed: closed?.count, otherPasswords: otherPasswords?.count };
+  return { refusal, ...pickCode(rest), ...counts, gains };
 }
 
 /**

@@ -7,6 +7,7 @@
  */
 import { Buffer } from "node:buffer";
 import type { Problem } from "../../files/problem.ts";
+import { pickCode } from "../../protocol/codes.ts";
 import { listOf, objectOf, readCount, textThat } from "../../protocol/field.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../../ring/file_record.ts";
@@ -39,7 +40,7 @@ export async function putPacked(request: WebRequest, put: Handler): Promise<Repl
   }
   const files = replies.map((reply) =>
     "detail" in reply
-      ? { status: reply.status, detail: reply.detail }
+      ? { status: reply.status, detail: reply.detail, ...pickCode(reply) }
       : { status: reply.status, copies: Number(reply.headers?.["Ring-Copies"] ?? 1) }
   );
   return { headers: { "Content-Type": "application/json" }, body: JSON.stringify({ files }) };

@@ -10,7 +10,7 @@
  *
  * Browsers get the lists, with a mark or a warning.
  */
-import { andThen, type Problem } from "../../files/problem.ts";
+import { andThen, asProblem, type Problem } from "../../files/problem.ts";
 import type { Files } from "../../files/backend.ts";
 import {
   explainWait,
@@ -25,12 +25,11 @@ import { lasting, releaseReply, type Reply } from "../http/reply.ts";
 import { isFromBrowser, isFromDav, isRestic, queryOf, type WebRequest } from "../http/request.ts";
 
 /** The refusal where the names are not known. */
-export const partialList: Problem = lasting({ status: 503, detail: unknownNames });
+export const partialList: Problem = lasting(asProblem(unknownNames));
 
 /** The refusal of a request that needs this file. */
 export function missingFile(name: string): Problem {
-  const { status, error } = refuseMissing(name);
-  return lasting({ status, detail: error });
+  return lasting(asProblem(refuseMissing(name)));
 }
 
 /** Whether a request is from a program, whatever its login. KDE calls itself a browser. */
@@ -62,7 +61,7 @@ export function unlessPartial(
   if (needsAllNames(request, name) && isUnknown(backend, name)) return partialList;
   const wait = isList(request, name) ? explainWait(backend, { folder: name, hasLogin }) : undefined;
   const isFile = () => (backend.look(name) ?? { deleted: true }).deleted !== true;
-  if (wait !== undefined && !isFile()) return lasting({ status: 503, detail: wait });
+  if (wait !== undefined && !isFile()) return lasting(asProblem(wait));
   const lacking = findListed(request, { backend, name, mayRead });
   return andThen(andThen(lacking, (lacking) => lacking === undefined ? handle() : missingFile(lacking)), (reply) => {
     if (reply.status !== 404 || !isUnknown(backend, name)) return reply;

@@ -26,7 +26,7 @@ import { getBOMEncoding } from "@exodus/bytes/encoding-lite";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { previewedFiles } from "../../files/access/previewed_files.ts";
 import type { Backend, Preview, PreviewBase } from "../../files/admin.ts";
-import { andThen, type Problem } from "../../files/problem.ts";
+import { andThen, asProblem, type Problem } from "../../files/problem.ts";
 import type { Files } from "../../files/backend.ts";
 import { hasPreviewOrigin, isPreviewHost, workerNames } from "../../files/site/service_workers.ts";
 import { optional } from "../../protocol/field.ts";
@@ -181,7 +181,7 @@ export class Previews {
   async #explainLoss(request: WebRequest): Promise<Problem> {
     const lack = await this.#backend.past.findLack();
     const gone = "This preview has ended, as some of its files are no longer kept: make it again";
-    return { status: lack === undefined ? 410 : 503, detail: lack ?? gone, link: linkToSite(request) };
+    return { ...asProblem(lack ? { status: 503, ...lack } : { status: 410, error: gone }), link: linkToSite(request) };
   }
 
   /** Calls `answer`, with the files of a preview if the request is a read that has its cookie. */

@@ -3,6 +3,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { hash } from "node:crypto";
 import { atPage, fill, statusesOf } from "../../server/access/site_ring.ts";
 import { eventually } from "../../support/eventually.ts";
+import { assertRefused } from "../../support/refusals.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 import { useTerminal } from "../terminal.ts";
 
@@ -30,7 +31,7 @@ testWithSite("each dry run foresees a refusal, exits with 1, and stores nothing"
   const typo = "/b*\n  Basic-Auth: ada:secret\n";
   owner.save({ "site/members/_headers": typo, "mirror/members/_headers": undefined });
   const { digest } = await owner.context().status();
-  const lost = "would lose its password";
+  const lost = "losesPassword";
   const refusals = {
     "sync ~/site/": lost,
     "put ~/site/members/_headers --to www/members/": lost,
@@ -42,11 +43,11 @@ testWithSite("each dry run foresees a refusal, exits with 1, and stores nothing"
     "restore www/members/_headers --from ~/backup/": lost,
     "move www/index.html www/members/a.txt": "There is another file",
     "private www/members/": "cannot be private",
-    [`publish ${id}`]: "Somebody else has deployed",
+    [`publish ${id}`]: "deployedMeanwhile",
   };
   for (const [line, reason] of Object.entries(refusals)) {
     const { exitCode, output, json } = await owner.run(`${line} --dry-run`);
-    assertStringIncludes(`${json.refusal}`, reason, line);
+    assertStringIncludes(`${json.code ?? json.refusal}`, reason, line);
     assertStringIncludes(output, `The ring would refuse this. ${json.refusal}`);
     assertEquals(exitCode, 1, line);
   }
@@ -100,7 +101,7 @@ testWithSite("the page gets the verdict on a move, a copy and a deletion", async
   assertEquals(await ask("from=notes/&to=www/notes/&copy"), { opened: 1 });
   assertEquals(await ask("from=www/members/&to=www/club/"), {});
   assertEquals(await ask("from=www/index.html&to=index.html"), { closed: 1 });
-  assertStringIncludes((await ask("from=www/members/_headers")).refusal, "would lose its password");
+  assertEquals((await ask("from=www/members/_headers")).code, "losesPassword");
   for (const query of ["", "from=notes/&to=a.txt", "from=_ring/keys/"]) {
     assertEquals((await atPage(owner, `POST /_ring/judge?${query}`)).status, 400);
   }
@@ -125,15 +126,14 @@ testWithSite("an undo or a restore says that an older password works again", asy
 testWithSite("a deploy does not let an inner folder fall back to the passwords around it", async (owner) => {
   await fill(owner, { "www/members/board/_headers": rulesWith("grace:hopper"), "www/members/board/b.txt": "b" });
   owner.save({ "site/members/board/b.txt": "b" });
-  const { output } = await owner.run("sync ~/site/");
-  assertStringIncludes(output, '"www/members/board/b.txt" would lose its password');
+  await assertRefused(() => owner.run("sync ~/site/"), "losesPassword", { path: "www/members/board/b.txt" });
 });
 
 testWithSite("a deploy without a start page asks at a terminal, and refuses a script", async (owner) => {
   owner.save({ "Holiday/a.jpg": "photo", "Part/members/a.txt": "new" });
   {
     using terminal = useTerminal(false);
-    await assertRejects(() => owner.run("sync ~/Part/"), Error, "would lose its password");
+    await assertRefused(() => owner.run("sync ~/Part/"), "losesPassword");
     await owner.run("sync ~/Holiday/ --to www/photos/");
     assertEquals(terminal.questions, []);
     await assertRejects(() => owner.run("sync ~/Holiday/"), Error, "Nothing was synced");

@@ -8,6 +8,7 @@ import { Fetcher } from "../../../lib/server/peers/bodies/fetcher.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { replaceMethod } from "../../server/double.ts";
 import { ip, untilAlive } from "../../server/ring.ts";
+import { assertRefused } from "../../support/refusals.ts";
 import { ask } from "../../web/exchange.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 
@@ -227,7 +228,7 @@ testAsOwner("the undo of a key does not publish a page whose password has gone s
   owner.logIn(ci);
   const id = await deploy(owner, site);
   await owner.run("delete www/_headers");
-  assertStringIncludes((await owner.run(`undo ${id}`)).output, "would lose its password");
+  await assertRefused(() => owner.run(`undo ${id}`), "losesPassword");
   assertEquals((await visit(owner, "/members/list.html")).status, 404);
 });
 

@@ -1,9 +1,10 @@
 /** Photos are overwritten several times with `--keep-at-least`, and the versions in between are dropped. */
-import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { replaceMethod } from "../../server/double.ts";
+import { assertRefused } from "../../support/refusals.ts";
 import { contents } from "./trash/household.ts";
 import { type Owner, testAsOwner } from "../owner.ts";
 
@@ -109,8 +110,8 @@ testAsOwner("a version under an earlier name comes back although the new name ha
 }, options);
 
 testAsOwner("an ID from before the ring gets no advice to restore", async (owner) => {
-  const { message } = await assertRejects(() => owner.run(`undo ${commandId(Date.now() - 86_400_000)}`), Error);
-  assertMatch(message, /there is no command \w+ in the log; `ring log` shows the IDs$/);
+  const id = commandId(Date.now() - 86_400_000);
+  await assertRefused(() => owner.run(`undo ${id}`), "unknownCommand", { id });
 }, { onDisk: true });
 
 testAsOwner("a command offers no undo if the server refuses to plan it for good", async (owner) => {

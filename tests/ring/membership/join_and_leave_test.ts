@@ -337,7 +337,7 @@ Deno.test("an INSERT with a higher incarnation keeps the position, and changes t
 Deno.test("a server refuses an INSERT from itself", () => {
   const server = inRing("B");
   server.hear(insertOf("A", { incarnation: 2 }));
-  assertStringIncludes(refusalOf(server), "There is no other server at");
+  assertEquals(last(server.sent("REFUSE")).args, { why: "self" });
   assertEquals(server.own, memberOf("A"));
 });
 
@@ -345,10 +345,7 @@ Deno.test("a newcomer that tries to join itself stops, and logs the reason", () 
   const server = new Server({ previous: addressOf("A") }).start();
   server.hear(last(server.sent("INSERT")));
   server.hear(last(server.sent("REFUSE")));
-  assertEquals(server.effectsOf("stop").map(({ text }) => text), [
-    `There is no other server at ${addressOf("A")}: that is this server's own address. ` +
-    "Start the first server without --prev-port and --prev-ip",
-  ]);
+  assertEquals(server.effectsOf("stop").map(({ text }) => text), [refusalOf(server)]);
 });
 
 Deno.test("a server that is not in the ring does not answer an INSERT", () => {
@@ -364,7 +361,7 @@ Deno.test("an INSERT into a list full of live members is refused", () => {
   });
   server.learn("B", memberOf("B"), ...others);
   server.hear(insertOf("D"));
-  assertStringIncludes(refusalOf(server), `${membersMax} servers, which is the limit`);
+  assertEquals(last(server.sent("REFUSE")).args, { why: "full" });
   assertEquals(server.sent("INSERTED"), []);
 });
 
@@ -442,11 +439,7 @@ Deno.test("a newcomer that cannot be reached is refused; the error names the por
   assertEquals([server.sent("REFUSE"), server.member("D")], [[], undefined]);
   server.hear(insertOf("D"));
   assertEquals(last(server.sent("REFUSE")).status, 403);
-  assertEquals(
-    refusalOf(server),
-    `${addressOf("D")} cannot join, as ${addressOf("A")} cannot connect to it: open TCP port 4043 in its ` +
-      "firewall, or start it with --advertise and an address that others can reach",
-  );
+  assertEquals(last(server.sent("REFUSE")).args, { why: "firewall", port: 4043 });
   assertEquals(server.member("D"), undefined);
   server.firewalled.clear();
   server.hear(insertOf("D"));

@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertObjectMatch } from "@std/assert";
 import type { FileAnswer } from "../../../lib/protocol/requests.ts";
 import { resendMs } from "../../../lib/ring/circulation/broadcasts.ts";
 import { findTimeoutMs, lookUpsPerSecond, TokenBucket } from "../../../lib/ring/replication/reads.ts";
@@ -130,8 +130,7 @@ Deno.test("GET is answered 503 if no server that has the file can be reached", (
   const found = { record: recordOf("a", "text"), holder: idOf("C") };
   comeBack(server, { visited: everywhere, found });
   for (const fetch of server.jobs("fetch")) server.fetched(fetch, false);
-  const error = 'Cannot get "a" from any server that should have it; try again, or see `ring status`';
-  assertEquals(server.answerTo(request), { type: "GET", item: "a", status: 503, error });
+  assertObjectMatch(server.answerTo(request) ?? {}, { type: "GET", item: "a", status: 503, code: "unavailable" });
 });
 
 Deno.test("GET on a full disk passes on the file from another server", () => {
@@ -342,8 +341,7 @@ Deno.test("GET of a file whose body is lost is answered 503 at once if no other 
   alone.disk.add(recordOf("a", "text"));
   alone.disk.lose("a", "body");
   const request = alone.ask({ type: "GET", item: "a", bodyLost: true });
-  const error = 'Cannot get "a" from any server that should have it; try again, or see `ring status`';
-  assertEquals(alone.answerTo(request), { type: "GET", item: "a", status: 503, error });
+  assertObjectMatch(alone.answerTo(request) ?? {}, { type: "GET", item: "a", status: 503, code: "unavailable" });
 });
 
 /** A server that has reached the limit of missing names in this second. */

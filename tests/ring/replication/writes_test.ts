@@ -1,4 +1,4 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertObjectMatch } from "@std/assert";
 import { resendMs } from "../../../lib/ring/circulation/broadcasts.ts";
 import { hopTimeoutMs } from "../../../lib/ring/circulation/circles.ts";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
@@ -106,8 +106,12 @@ Deno.test("PUT is answered 507 only if no server could store the file", () => {
   server.disk.full = true;
   const request = server.ask(putOf("a", "text"));
   report(server, "B", { deed: "failed" });
-  const error = "There is no room left on any server: free some disk space, or raise --max-bytes or --max-files";
-  assertEquals(server.answerTo(request), { type: "PUT", item: "a", status: 507, error });
+  assertObjectMatch(server.answerTo(request) ?? {}, {
+    item: "a",
+    status: 507,
+    code: "noSpace",
+    args: { limit: "ring" },
+  });
 });
 
 Deno.test("PUT does not wait for a member that dies", () => {

@@ -1,7 +1,8 @@
 /** In a ring with a site folder, no write opens what has a password, unless `_headers` says so. */
-import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import { type Owner, testAsOwner } from "../../cli/owner.ts";
 import { useTerminal } from "../../cli/terminal.ts";
+import { assertRefused } from "../../support/refusals.ts";
 import { s3Client } from "../../features/s3/s3_client.ts";
 import { portOf, textsIn } from "../../features/s3/s3_ring.ts";
 import { mountFolder, openStore } from "../../features/buckets/mounted_ring.ts";
@@ -11,7 +12,6 @@ const rulesFor = (...paths: string[]) => paths.map((path) => `${path}\n  Basic-A
 const consentFor = (path: string) => `${path}\n  ! Basic-Auth\n`;
 const rules = rulesFor("/members/*");
 const site = { "site/index.html": "start", "site/members/a.txt": "a", "site/_headers": rules };
-const lost = "would lose its password";
 
 /** Changes the local site, and deploys it as a script does. Returns the output. */
 async function deploy(owner: Owner, texts: Readonly<Record<string, string | undefined>>): Promise<string> {
@@ -23,28 +23,27 @@ function undoOf(output: string): string {
   return /ring (undo \w+)/.exec(output)?.[1] ?? "";
 }
 
-/** The slips of a build, each with a text of its refusal. */
-const slips: readonly (readonly [string, Record<string, string | undefined>, string])[] = [
-  ["lacks _headers", { "site/_headers": undefined }, "keep the rule for /members/* in www/_headers"],
-  ["has an empty _headers", { "site/_headers": "" }, lost],
-  ["has a mistyped path", { "site/_headers": rulesFor("/member/*") }, lost],
-  ["lacks _headers, and has new pages", { "site/_headers": undefined, "site/members/a.txt": "new" }, lost],
+/** The slips of a build. */
+const slips: readonly (readonly [string, Record<string, string | undefined>])[] = [
+  ["lacks _headers", { "site/_headers": undefined }],
+  ["has an empty _headers", { "site/_headers": "" }],
+  ["has a mistyped path", { "site/_headers": rulesFor("/member/*") }],
+  ["lacks _headers, and has new pages", { "site/_headers": undefined, "site/members/a.txt": "new" }],
   [
     "has renamed the folder, and left a notice",
     { "site/members": undefined, "site/members/index.html": "We have moved", "site/club/a.txt": "a" },
-    lost,
   ],
-  ["has renamed the folder, and left redirects", { "site/members/a.txt": "See /club/", "site/club/a.txt": "a" }, lost],
-  ["has only the consent of its launch", { "site/_headers": consentFor("/*") }, lost],
+  ["has renamed the folder, and left redirects", { "site/members/a.txt": "See /club/", "site/club/a.txt": "a" }],
+  ["has only the consent of its launch", { "site/_headers": consentFor("/*") }],
 ];
 
-for (const [slip, texts, refusal] of slips) {
+for (const [slip, texts] of slips) {
   testAsOwner(`a deploy of a build that ${slip} changes nothing`, async (owner) => {
     await deploy(owner, site);
     owner.save(texts);
-    const { exitCode, output } = await owner.run("sync ~/site/ --yes");
-    assertEquals(exitCode, 1);
-    assertStringIncludes(output, refusal);
+    const outcome = await owner.run("sync ~/site/ --yes");
+    assertEquals(outcome.exitCode, 1);
+    await assertRefused(() => outcome, "losesPassword");
     assertEquals(await statusesOf(owner, "/members/a.txt", "/club/a.txt"), [401, 404]);
   });
 }
@@ -70,7 +69,8 @@ testAsOwner("a deploy that adds a section with the names of a protected one goes
 for (const [what, texts] of Object.entries(publications)) {
   testAsOwner(`a deploy that ${what} goes live only with consent`, async (owner) => {
     await deploy(owner, { ...site, "site/members/b.txt": "b", "site/posts/first.txt": "first" });
-    assertStringIncludes(await deploy(owner, texts), lost);
+    owner.save(texts);
+    await assertRefused(() => owner.run("sync ~/site/ --yes"), "losesPassword");
     const published = Object.keys(texts).at(-1)?.slice("site".length) ?? "";
     assertEquals(await statusesOf(owner, published), [404]);
     await deploy(owner, { "site/_headers": rules + consentFor(published) });
@@ -105,7 +105,7 @@ testAsOwner(
     assertEquals(await statusesOf(owner, "/de/club/a.txt", "/board/a.txt", "/staff/a.txt"), [401, 401, 401]);
     const earlier = new Date().toISOString();
     await owner.run("delete www/board/");
-    assertStringIncludes((await owner.run(`restore www/board/a.txt --at ${earlier}`)).output, lost);
+    await assertRefused(() => owner.run(`restore www/board/a.txt --at ${earlier}`), "losesPassword");
     assertEquals(await statusesOf(owner, "/board/a.txt"), [404]);
   },
 );
@@ -114,8 +114,7 @@ testAsOwner("a preview and a move are refused for the same reason", async (owner
   await deploy(owner, site);
   owner.save({ "site/_headers": undefined });
   for (const line of ["sync ~/site/ --preview", "move www/_headers www/_headers.old", "move www/members/ www/club/"]) {
-    const { output } = await owner.run(line).catch((error) => ({ output: `${error}` }));
-    assertStringIncludes(output, lost);
+    await assertRefused(() => owner.run(line), "losesPassword");
   }
   assertEquals(await owner.names(), ["www/_headers", "www/index.html", "www/members/a.txt"]);
 });
@@ -164,7 +163,7 @@ testAsOwner("a deleted file does not come back without its password", async (own
   const earlier = new Date().toISOString();
   await deploy(owner, { "site/members": undefined, "site/_headers": undefined });
   for (const place of ["www/members/", "www/members/a.txt"]) {
-    assertStringIncludes((await owner.run(`restore ${place} --at ${earlier}`)).output, lost);
+    await assertRefused(() => owner.run(`restore ${place} --at ${earlier}`), "losesPassword");
   }
   assertEquals(await owner.names(), ["www/index.html"]);
   await owner.run(`restore www/ --at ${earlier}`);
@@ -175,7 +174,7 @@ testAsOwner("an undo takes a new password back, unless that would open a newer f
   await deploy(owner, { "site/index.html": "start", "site/members/a.txt": "a" });
   const undo = undoOf(await deploy(owner, { "site/_headers": rulesFor("/*"), "site/index.html": "next" }));
   await fill(owner, { "www/members/new.txt": "new" });
-  assertStringIncludes((await owner.run(`${undo} --yes`)).output, lost);
+  await assertRefused(() => owner.run(`${undo} --yes`), "losesPassword");
   assertEquals(await statusesOf(owner, "/", "/members/new.txt"), [401, 401]);
   await owner.run("delete www/members/new.txt");
   await owner.run(`${undo} --yes`);
@@ -188,7 +187,7 @@ testAsOwner(
     await deploy(owner, site);
     const earlier = new Date().toISOString();
     await deploy(owner, { "site/_headers": `${rules}# next\n` });
-    await assertRejects(() => owner.run("purge www/_headers --yes"), Error, lost);
+    await assertRefused(() => owner.run("purge www/_headers --yes"), "losesPassword");
     assertEquals((await owner.run(`restore www/_headers --at ${earlier}`)).exitCode, 0);
     await owner.run("delete www/ --yes");
     assertEquals(await owner.names(), []);
@@ -246,8 +245,8 @@ for (const top of ["", "members/"]) {
     await owner.context().ask((client) => mountFolder({ client, store }, { folder, prefix: "", secret: owner.secret }));
     await fill(owner, { [`${folder}a.mp4`]: "film" });
     owner.save({ [`site/${top}_headers`]: undefined });
-    assertStringIncludes((await owner.run("sync ~/site/ --dry-run")).output, lost);
-    assertStringIncludes(await deploy(owner, {}), `"${folder}a.mp4" ${lost}`);
+    await assertRefused(() => owner.run("sync ~/site/ --dry-run"), "losesPassword");
+    await assertRefused(() => owner.run("sync ~/site/ --yes"), "losesPassword", { path: `${folder}a.mp4` });
     assertEquals(await statusesOf(owner, "/members/films/a.mp4"), [401]);
     assertEquals((await owner.run("key list")).json.keys, []);
   });

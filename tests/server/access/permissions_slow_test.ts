@@ -2,9 +2,10 @@
  * The readers of a file after an undo, a restore, a move or a collection, at a real server. Its site is `/`.
  * The random histories in `../histories/` check where marks may be. These examples say where they are.
  */
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { lineOfRecord, lineOfStep } from "../../../lib/protocol/change_list.ts";
+import { CodedError } from "../../../lib/protocol/codes.ts";
 import { markerLine } from "../../../lib/protocol/internal_files/marker.ts";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { type Acl, withFacts } from "../../../lib/protocol/records/facts.ts";
@@ -12,13 +13,13 @@ import type { FileAnswer, ListedFile } from "../../../lib/protocol/requests.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import { testWithNet } from "../../support/permission.ts";
+import { assertRefused } from "../../support/refusals.ts";
 import { ask } from "../../web/exchange.ts";
 import { clientOf, portOf, secretKey, startS3Ring } from "../../features/s3/s3_ring.ts";
 import type { Ring } from "../ring.ts";
 
 const ada = { "Authorization": `Basic ${btoa("ada:wonder")}` };
 const password = "/*\n  Basic-Auth: ada:wonder\n";
-const lostPassword = "would lose its password";
 
 /** The owner of a ring. Each action is a command of its own, and returns its ID. */
 class Owner {
@@ -40,7 +41,9 @@ class Owner {
       body,
       headers: { "Authorization": `Bearer ${secretKey}`, ...command, ...headers },
     });
-    assert(status < 300, `${request}: ${status} ${text}`);
+    if (status >= 300) {
+      throw new CodedError(`${request}: ${status} ${text}`, text.startsWith("{") ? JSON.parse(text) : {});
+    }
     return id;
   }
 
@@ -160,13 +163,13 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     await owner.put("club/a");
     const deletion = await owner.send("DELETE club/a");
     await owner.ask((client) => client.purge("club/_headers"));
-    await assertRejects(() => owner.undo(deletion), Error, lostPassword);
+    await assertRefused(() => owner.undo(deletion), "losesPassword");
   },
   "a file does not leave its password": async (owner) => {
     await owner.put("_headers", password.replace("/", "/club/"));
     await owner.put("club/a");
-    await assertRejects(() => owner.move("club/", "away/"), Error, lostPassword);
-    await assertRejects(() => owner.send("COPY club/a", { Destination: "/a" }), Error, lostPassword);
+    await assertRefused(() => owner.move("club/", "away/"), "losesPassword");
+    await assertRefused(() => owner.send("COPY club/a", { Destination: "/a" }), "losesPassword");
     await owner.set("p/", "private");
     await owner.move("club/a", "p/a");
     await owner.assertReaders({ "p/a": "nobody" });
@@ -241,7 +244,7 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     assertEquals(files.map(({ readers }) => readers), [{ place: "club/" }]);
     await owner.move("club/", "other/");
     assertEquals(await status({}), 401);
-    await assertRejects(() => owner.ask((client) => client.publish(sha256)), Error, lostPassword);
+    await assertRefused(() => owner.ask((client) => client.publish(sha256)), "losesPassword");
   },
   "a restore of the current version changes nobody's access": async (owner) => {
     for (const name of ["a", "p/a"]) await owner.put(name);
@@ -273,7 +276,7 @@ const cases: Readonly<Record<string, (owner: Owner) => Promise<void>>> = {
     const line = lineOfRecord(await owner.recordOf("a"));
     const readers = { users: ["0".repeat(64)], place: "club/" };
     const restore = () => owner.ask((client) => client.change([{ ...line, name: "club/a", readers }]));
-    await assertRejects(restore, Error, lostPassword);
+    await assertRefused(restore, "losesPassword");
   },
 };
 

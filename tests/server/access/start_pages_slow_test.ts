@@ -5,6 +5,7 @@ import { lastRelease } from "../../../lib/protocol/wire/last_release.ts";
 import { ServerNames } from "../../../lib/server/peers/server_names.ts";
 import { findRecord } from "../../../lib/sync/ring_files.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
+import { assertRefused } from "../../support/refusals.ts";
 import { replaceMethod } from "../double.ts";
 import { statusesOf, statusFor } from "./site_ring.ts";
 
@@ -82,10 +83,9 @@ for (const [kind, test] of [["www/", testAsOwner], ["/", testWithoutSite]] as co
 testAsOwner("the page cannot be moved or restored to where it would be public", async (owner) => {
   await deploy(owner, site);
   const earlier = new Date().toISOString();
-  const refusalOf = (line: string) => owner.run(line).then(({ output }) => output, String);
-  assertStringIncludes(await refusalOf("move www/members.html www/news.html"), "would lose its password");
+  await assertRefused(() => owner.run("move www/members.html www/news.html"), "losesPassword");
   await deploy(owner, { "members": undefined, "members.html": undefined, "members.html.gz": undefined });
-  assertStringIncludes(await refusalOf(`restore www/members.html --at ${earlier}`), "would lose its password");
+  await assertRefused(() => owner.run(`restore www/members.html --at ${earlier}`), "losesPassword");
   assertEquals(await owner.names(), ["www/index.html"]);
 });
 

@@ -10,6 +10,7 @@ import { askDomains } from "../../../lib/sync/access/site_move/site_survey.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_port.ts";
+import { assertRefused } from "../../support/refusals.ts";
 import { replaceMethod } from "../double.ts";
 import { FakeWebhook } from "../fake_webhook.ts";
 import { ip, untilAlive } from "../ring.ts";
@@ -83,7 +84,7 @@ testWithServers("the move of a lost file does not blame the disk space", async (
   await owner.run("put ~/wedding.jpg");
   servers.damage("a");
   await owner.run("verify");
-  await assertRejects(() => owner.run("move wedding.jpg party.jpg"), Error, "the content of a file is lost");
+  await assertRefused(() => owner.run("move wedding.jpg party.jpg"), "damaged");
 });
 
 testWithServers(

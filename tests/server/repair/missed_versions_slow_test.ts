@@ -1,5 +1,5 @@
 /** Servers that were away, or are new, get the versions that other servers have kept. */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import type { EndedVersion } from "../../../lib/protocol/requests.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
 import { MissedVersions } from "../../../lib/server/repair/missed_versions.ts";
@@ -123,7 +123,7 @@ Deno.test({
     using wire = await ring.connect();
     const answer = await wire.ask({ type: "LEAVE", safely: true });
     assert(answer.type === "ERROR" && answer.status === 409, JSON.stringify(answer));
-    assertMatch(answer.error, /^Only this server has older versions of files from before /);
+    assertEquals([answer.code, answer.args], ["onlyCopies", { of: "versions" }]);
     assertEquals((await wire.ask({ type: "LEAVE" })).status, 200);
     await ring.server().finished;
   },
@@ -145,7 +145,7 @@ Deno.test({
       return !(answer.type === "ERROR" && answer.busy) && answer;
     });
     assert(answer.type === "ERROR" && answer.status === 409, JSON.stringify(answer));
-    assertMatch(answer.error, /^Only this server has older versions of files/);
+    assertEquals([answer.code, answer.args], ["onlyCopies", { of: "versions" }]);
   },
 });
 

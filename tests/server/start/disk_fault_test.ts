@@ -76,7 +76,7 @@ Deno.test({
       using _ = replaceMethod(MemoryStore.prototype, "write", () => (batch) => batch.map(() => ({ outcome: "full" })));
       const answer = await wire.put("a", small);
       assert(answer.type === "PUT" && answer.status === 507);
-      assertStringIncludes(answer.error ?? "", "no room left");
+      assertEquals(answer.code, "noSpace");
       assertEquals((await wire.ask({ type: "DELETE", item: "before" })).status, 507);
       assertEquals((await wire.ask({ type: "GET", item: "before" })).body, small);
       assertEquals((await wire.ask({ type: "GET", item: "a" })).status, 404);
@@ -132,7 +132,7 @@ Deno.test({
         using _ = replace();
         const answer = await wire.put("a", large);
         assert(answer.type === "PUT" && answer.status === 507);
-        assertStringIncludes(answer.error ?? "", "no room left");
+        assertEquals(answer.code, "noSpace");
       }
       // The rest of the body was read: the connection serves the next request.
       assertEquals((await wire.ask({ type: "GET", item: "a" })).status, 404);

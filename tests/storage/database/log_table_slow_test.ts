@@ -1,5 +1,5 @@
 /** The log of a store on disk: what it holds, its limits, and how much of it an undo reads. */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import { ImpliedCommands } from "../../../lib/files/client_changes.ts";
 import { History } from "../../../lib/files/history/history.ts";
@@ -118,9 +118,8 @@ testInDirectory("a command that the log has only in part is not undone", async (
   });
   await use(options, async (store, history) => {
     await store.scrub("", 1);
-    const { status, error = "" } = await history.planUndo({ undo: long, after: "" }, by);
-    assertEquals(status, 410);
-    assertMatch(error, /^The log is full, .* `ring restore`$/);
+    const { status, code, args } = await history.planUndo({ undo: long, after: "" }, by);
+    assertEquals([status, code, args?.id], [410, "logCut", long]);
     assertEquals((await history.planUndo({ undo: last, after: "" }, by)).steps.length, 1);
   });
 });

@@ -5,6 +5,7 @@ import { startServer } from "../../../lib/server/server.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../../cli/owner.ts";
 import { fill, statusesOf } from "../../server/access/site_ring.ts";
 import { ip, untilAlive } from "../../server/ring.ts";
+import { assertRefused } from "../../support/refusals.ts";
 
 const ruleFor = (path: string, login = "ada:secret") => `${path}\n  Basic-Auth: ${login}\n`;
 const exemption = "/b/*\n  ! Basic-Auth\n";
@@ -160,15 +161,16 @@ testWithoutSite("a ring without a site folder names a locked domain, too", async
 
 testWithDomains("the exemption of a domain does not end that domain's own password", async (owner) => {
   owner.save({ "shop/menu.pdf": "rolls" });
-  const tried = (line: string) => output(owner, line).catch(String);
-  const deployShop = (rules: string) => (owner.save({ "shop/_headers": rules }), tried("sync ~/shop/ --to b/ --yes"));
+  const deployShop = (
+    rules: string,
+  ) => (owner.save({ "shop/_headers": rules }), owner.run("sync ~/shop/ --to b/ --yes"));
   await deploy(owner, ruleFor("/*") + exemption);
   await deployShop(ruleFor("/*", "bob:other"));
-  assertStringIncludes(await deployShop("# lost\n"), "would lose its password");
+  await assertRefused(() => deployShop("# lost\n"), "losesPassword");
   await deployShop(`${ruleFor("/menu.pdf", "bob:other")}/\n  ! Basic-Auth\n/index.html\n  ! Basic-Auth\n`);
-  assertStringIncludes(await tried("move b/menu.pdf b/card.pdf"), "would lose its password");
+  await assertRefused(() => owner.run("move b/menu.pdf b/card.pdf"), "losesPassword");
   assertEquals(await statusesOf(owner, "/b/", "/b/menu.pdf"), [200, 401]);
   await deploy(owner, `/*\n  ! Basic-Auth\n${exemption}`);
-  assertStringIncludes(await deployShop("# lost\n"), "would lose its password");
+  await assertRefused(() => deployShop("# lost\n"), "losesPassword");
   assertEquals(await statusesOf(owner, "/", "/b/menu.pdf"), [200, 401]);
 });

@@ -6,6 +6,7 @@ import { ReaderMap } from "../../../lib/client/reader_map.ts";
 import type { Acl } from "../../../lib/protocol/records/facts.ts";
 import { findMeantAmong } from "../../../lib/sync/access/meant_place.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
+import { assertRefused } from "../../support/refusals.ts";
 
 const password = "/members/*\n  Basic-Auth: ada:wonder\n";
 
@@ -138,7 +139,7 @@ for (const [what, saved, isRefused] of renames) {
 testWithoutSite("ring delete of a _headers is refused while it protects files", async (owner) => {
   owner.save({ "site/_headers": password, "site/members/a.txt": "a" });
   await owner.run("sync ~/site/");
-  await assertRejects(() => owner.run("delete _headers"), Error, "would lose its password");
+  await assertRefused(() => owner.run("delete _headers"), "losesPassword");
 });
 
 testWithoutSite("a download from a private ring stays private", async (owner) => {

@@ -1,5 +1,6 @@
 /** A folder on another disk, which is mounted or not. */
-import { assertThrows } from "@std/assert";
+import { assertEquals, assertThrows } from "@std/assert";
+import { codeOfError } from "../../../lib/protocol/codes.ts";
 import { assertDiskMounted } from "../../../lib/sync/folder/known_disks.ts";
 import { LocalError } from "../../../lib/sync/local_error.ts";
 import { replaceMethod } from "../../server/double.ts";
@@ -25,7 +26,7 @@ Deno.test("a folder is refused while its disk is not mounted", needs("read", "wr
   isMounted = false;
   use("disk/other");
   for (const name of ["disk/ring/data", "link/ring/data"]) {
-    assertThrows(() => use(name), LocalError, "which is not mounted");
+    assertEquals(codeOfError(assertThrows(() => use(name), LocalError)).code, "notMounted");
   }
   // A service creates the folder before it starts the server.
   Deno.mkdirSync(`${disk}/ring/data`, { recursive: true });
@@ -35,5 +36,5 @@ Deno.test("a folder is refused while its disk is not mounted", needs("read", "wr
   use("disk/ring/data");
   // A desktop removes the mount point with the disk.
   Deno.removeSync(disk, { recursive: true });
-  assertThrows(() => use("disk/ring/data"), LocalError, "which is not mounted");
+  assertEquals(codeOfError(assertThrows(() => use("disk/ring/data"), LocalError)).code, "notMounted");
 });

@@ -73,7 +73,7 @@ Deno.test("a change skips files that others have changed, and changes no file tw
 Deno.test("a change skips files that the server refuses, and says why", async () => {
   const ring = new FakeRing((names) =>
     names.includes("a")
-      ? new RefusedError("failed", "", [{ item: "a", status: 409, error: "There is a folder" }])
+      ? new RefusedError(new RingError("failed", ""), [{ item: "a", status: 409, error: "There is a folder" }])
       : undefined
   );
   assertEquals(await deleteAll(ring, ["a", "b"]), ['"a" stays as it is: there is a folder']);

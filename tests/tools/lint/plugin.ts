@@ -8,6 +8,7 @@
  */
 import { findImportFault, isDeterministic, isInLib } from "./layers.ts";
 import { findHardPhrase } from "./plain_english.ts";
+import { noTextMatch } from "./text_matches.ts";
 
 /**
  * Names that the core must not use: clocks, chance, input and output, and ways round this list. Other
@@ -202,5 +203,6 @@ export default {
     "no-spread-arguments": noSpreadArguments,
     "no-literal-spread": noLiteralSpread,
     "plain-english": plainEnglish,
+    "no-text-match": noTextMatch,
   },
 } satisfies Deno.lint.Plugin;

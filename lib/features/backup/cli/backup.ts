@@ -1,9 +1,9 @@
 /** `ring backup`: makes a local folder equal to the ring (`lib/features/backup/backup.ts`). */
 import { dirname } from "node:path";
+import type { Explained } from "../../../protocol/codes.ts";
 import { isInternalFile, namesText } from "../../../protocol/records/name.ts";
 import { localAddressOf } from "../../../ring/address.ts";
 import { countText, numberText, sizeText } from "../../../runtime/counts.ts";
-import { incompleteBackupText } from "../../../status/missing_files.ts";
 import { makeBackup, planBackup } from "../backup.ts";
 import { reportBackup } from "../backup_report.ts";
 import { heldText, isKeptBackup, type Rotation } from "../kept_backups.ts";
@@ -86,7 +86,7 @@ async function backUp(
     );
   }
   if (obstacle !== undefined) {
-    await reportBackup(context, { folder, failure: obstacle, isNightly });
+    await reportBackup(context, { folder, failure: { error: obstacle }, isNightly });
     throw new LocalError(`No backup was made: ${obstacle}`);
   }
   if (dryRun) {
@@ -103,14 +103,14 @@ async function backUp(
   if (!yes && !isNightly && isKeptBackup(folder)) confirmOverwrite(folder);
   const tally = new Tally(context);
   // A user at a terminal sees a failure there, and its cause may be a typing error.
-  const report = async (failure?: string, held?: string) => {
+  const report = async (failure?: Explained, held?: string) => {
     if (failure === undefined || !Deno.stderr.isTerminal()) {
       await reportBackup(context, { folder, held, failure, isNightly });
     }
   };
   const backup = await makeBackup(context, { folder, keep, keepMonthly, yes, tally }).catch(async (error) => {
-    const { kind, message } = describeFailure(error);
-    if (kind !== "unavailable") await report(message);
+    const { kind, message, code } = describeFailure(error);
+    if (kind !== "unavailable") await report({ error: message, code });
     throw error;
   });
   const { failures: { length: failed }, doneCount: got } = tally;
@@ -135,14 +135,21 @@ async function backUp(
   return { exitCode: failed === 0 ? exitCode.done : exitCode.failed, json };
 }
 
+/** The report of a backup that has saved everything but missing files. */
+const incomplete = { error: "files of the ring are missing", code: "backupIncomplete" };
+
 /** The reason why a backup is incomplete. It is complete if it has every missing file already. */
-function findFailure(next: NextFiles, { failures, files }: Tally): string | undefined {
-  if (failures.length === 0) return hasUnknownFiles(next) ? incompleteBackupText : undefined;
+function findFailure(next: NextFiles, { failures, files }: Tally): Explained | undefined {
+  if (failures.length === 0) return hasUnknownFiles(next) ? incomplete : undefined;
   const [missing, { lacking = 0 } = {}] = [namesWithoutContent(next), next.ring.status.completeness];
   const isExplained = files.every(({ name, error }) => error === undefined || missing.has(String(name)));
   // Damaged files have no content either.
-  if (failures.length <= lacking && isExplained) return incompleteBackupText;
-  return `${numberText(failures.length)} of its files could not be saved: ${failures[0]?.message}`;
+  if (failures.length <= lacking && isExplained) return incomplete;
+  const [first] = failures;
+  return {
+    error: `${numberText(failures.length)} of its files could not be saved: ${first?.message}`,
+    code: first?.code,
+  };
 }
 
 /** Says why backups stay that the flags would delete. Returns the properties for `--json`. */

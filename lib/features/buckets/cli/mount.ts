@@ -8,6 +8,7 @@
 
 import type { RingClient } from "../../../client/client.ts";
 import { RingError, unlessKind } from "../../../client/ring_error.ts";
+import { hasCode } from "../../../protocol/codes.ts";
 import {
   type BucketLocation,
   BucketLocationError,
@@ -226,8 +227,10 @@ async function tryMount(
     });
     if (!(error instanceof RingError)) throw error;
     // Keeps only the reason that the server gave: the user has not asked for a list.
-    const reason = error.message.replace(/^Cannot ask for the list: /, "");
-    throw new RingError(error.kind, withAdvice(reason), { cause: error });
+    const advice = hasCode(error, "unknownAuthority")
+      ? `; name a file with only the certificate of its authority in $${authorityVariable}`
+      : "";
+    throw new RingError(error.kind, error.reason + advice, { cause: error });
   }
   if (habits !== undefined) await put(client, await encode(habits));
   // Marks the folder, so that the lists of the folder above show it.
@@ -263,13 +266,6 @@ function readKey(): MountCredentials | undefined {
 async function readAuthority(path: string): Promise<string | undefined> {
   const text = await readTextFile(path, "certificates");
   return text.length > authorityLengthMax ? undefined : text;
-}
-
-/** Adds advice to the reason why a bucket cannot be used. */
-function withAdvice(reason: string): string {
-  return reason.endsWith("UnknownIssuer")
-    ? `${reason}; name a file with only the certificate of its authority in $${authorityVariable}`
-    : reason;
 }
 
 async function askForKey(): Promise<MountCredentials> {

@@ -264,6 +264,7 @@ function noFreeName(name: string): LocalError {
   return new LocalError(
     `Cannot keep both changes of ${name}: there is no free name for a conflict copy. ` +
       "Delete some of its conflict copies",
+    { code: "badName" },
   );
 }
 

@@ -18,6 +18,7 @@ import type { Clock } from "../../../runtime/clock.ts";
 import { ignoring } from "../../../runtime/errors.ts";
 import { assertSyncUnsupported, isSystemError, readableNames, syncPath } from "../../../runtime/system/files.ts";
 import { system } from "../../../runtime/system/system.ts";
+import { parseSystemError } from "../../../runtime/system_faults.ts";
 import { isShare } from "../../../sync/folder/folder_watcher.ts";
 import { createPart, type ModeChange, modeIn, setgidBit } from "../../../sync/folder/owner_only.ts";
 import { type CreateFile, isPartName, keptPathIn, partPathIn, removePartsIn } from "../../../sync/folder/part_files.ts";
@@ -417,13 +418,17 @@ function findUsualMode(folder: string): number {
   return file.statSync().mode ?? 0;
 }
 
+/** `EINVAL`. */
+const invalidArgument = 22;
+
 /** Explains the error with which FAT and exFAT refuse some characters. Returns other errors as they are. */
 function nameFailure(error: unknown, name: string): unknown {
   const [character] = /["*:<>?\\|]/.exec(name) ?? [];
-  const isRefused = isMissing(error) || /\(os error 22\)/.test(String(error));
+  const isRefused = isMissing(error) || parseSystemError(error)?.number === invalidArgument;
   if (character === undefined || !isRefused) return error;
   return new LocalError(
     `${name} stays only in the ring: this disk allows no ${character} in a name; rename it on another computer`,
+    { code: "badName" },
   );
 }
 

@@ -126,7 +126,9 @@ export class MissingUploads {
       errors.push(error);
     }
     for (const file of unsent.values()) this.#noteAttempt(file, { hasArrived: false });
-    if (errors.length > 0) notes.warn(`Some missing files are not uploaded yet. ${notes.explain(path, errors[0])}`);
+    if (errors.length > 0) {
+      notes.warn(`Some missing files are not uploaded yet. ${notes.explain(path, errors[0]).reason}`);
+    }
     return !errors.some((error) => error instanceof NoSpaceError);
   }
 

@@ -261,7 +261,9 @@ export class RingChanges {
     using _ = remote.keepConnection();
     const puts = steps.filter(({ type }) => type === "put").map(({ name }) => name);
     if (isPrivate && puts.length > 0 && !await remote.ask((client) => keepPrivate(client, prefix))) {
-      for (const { name } of steps) this.#books.postpone(name, new LocalError(publicText(prefix)));
+      for (const { name } of steps) {
+        this.#books.postpone(name, new LocalError(publicText(prefix), { code: "wouldPublish" }));
+      }
       return;
     }
     // The next plan has the files that still take part.

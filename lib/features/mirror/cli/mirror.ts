@@ -15,6 +15,7 @@ import { isGranted, refuseWithoutPrompt } from "../../../runtime/permissions.ts"
 import { mayAsk } from "../../../runtime/question.ts";
 import { onSignals } from "../../../runtime/signals.ts";
 import { realPath } from "../../../runtime/system/files.ts";
+import { isFault } from "../../../runtime/system_faults.ts";
 import { isDataDirectory } from "../../../storage/system/data_directory.ts";
 import type { WatchFs } from "../../../sync/folder/watches.ts";
 import { watchInThread } from "../../../sync/folder/watcher_thread.ts";
@@ -440,7 +441,7 @@ function openState(folder: string, { dryRun }: { dryRun: boolean }): MirrorState
     return new MirrorState(dryRun && !exists(path) ? ":memory:" : path);
   } catch (cause) {
     const reason = messageOf(cause);
-    const text = reason.includes("locked")
+    const text = isFault(cause, "sqliteLocked")
       ? `Another ring mirror uses ${quotePath(folder)}: stop that one first`
       : `Cannot use ${quotePath(path)}: ${reason}. ` +
         "Delete that file, and start the mirror again: it then compares both sides";

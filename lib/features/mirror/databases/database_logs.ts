@@ -32,6 +32,7 @@ import {
 } from "../../../file_kinds/sqlite_files.ts";
 import { emptySha256, type FileRecord } from "../../../ring/file_record.ts";
 import { openSqlite } from "../../../runtime/system/sqlite.ts";
+import { isFault } from "../../../runtime/system_faults.ts";
 import { removeIfExists } from "../../../sync/folder/write_file.ts";
 import { isMissing } from "../../../sync/local_error.ts";
 import { shellWord } from "../../../sync/words.ts";
@@ -270,7 +271,7 @@ function askLock(path: string, link: string): "locked" | "free" | "unknown" {
     return "free";
   } catch (error) {
     // The disk may have no hard links, and the database may be another user's, or damaged without its log.
-    return error instanceof Error && error.message.includes("database is locked") ? "locked" : "unknown";
+    return isFault(error, "sqliteLocked") ? "locked" : "unknown";
   } finally {
     for (const ending of ["", "-wal", "-shm", "-journal"]) removeIfExists(link + ending);
   }

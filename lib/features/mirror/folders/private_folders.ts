@@ -144,7 +144,7 @@ export async function findHeld(
   const added = held.map((place) => place.replace(/\/$/, "")).filter((name) => !known.has(name));
   if (added.length > 0) writeKnown([...readKnown(parts), ...added], parts);
   return new Map(held.flatMap((place) => {
-    const reason = new LocalError(heldText(place, parts));
+    const reason = new LocalError(heldText(place, parts), { code: "wouldPublish" });
     return (groups.get(place) ?? []).map((name) => [name, reason] as const);
   }));
 }

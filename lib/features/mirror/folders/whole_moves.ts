@@ -80,7 +80,7 @@ export function holdBackMissing(
     if (renaming === undefined) return true;
     const text = `${renaming.from}/ is not renamed in the ring yet, as some of its files are missing. ` +
       "No live server has them: start the server that is off";
-    books.postpone(name, new LocalError(text));
+    books.postpone(name, new LocalError(text, { code: "missing" }));
     return false;
   });
 }

@@ -21,7 +21,7 @@ import type { MirroredFolder } from "../notice/mirrored_folder.ts";
 import type { MirroredNames } from "../notice/mirrored_names.ts";
 import type { MirroredRing } from "../notice/mirrored_ring.ts";
 import type { Doubt, FolderStep } from "../plan.ts";
-import type { Notes } from "../report/notes.ts";
+import type { Notes, StuckReason } from "../report/notes.ts";
 import type { MirroredPlace } from "../start/mirrored_place.ts";
 import type { Alarm } from "../wait/alarm.ts";
 import { beforeStart } from "../wait/waiting.ts";
@@ -89,10 +89,10 @@ export type Progress =
   /** The file waits for the user, as it may have been purged or deleted. */
   | { readonly type: "withheld" }
   /** A rule leaves out the file of the ring, although the user has not chosen that. */
-  | { readonly type: "leftInRing"; readonly reason: string };
+  | { readonly type: "leftInRing"; readonly reason: StuckReason };
 
 /** Why a file waits: a sentence, or the space that it needs. */
-export type WaitReason = string | NoSpaceError;
+export type WaitReason = StuckReason | NoSpaceError;
 
 /** The record of such a name. The optional fields outlast its states, until the name is settled. */
 export interface Pending {
@@ -353,20 +353,21 @@ export class Bookkeeping {
       ? `Files in ${foldersOf(name)[0]}/ are not uploaded, as ${ignoreFileName} left them out before their ` +
         "folder was renamed: write the new name into that line, or remove the line to upload them"
       : `${name} is not uploaded, as it was ${past} in the ring: delete it here, or save it again to upload it`;
-    this.#wait(name, reason);
+    this.#wait(name, { reason });
   }
 
   /** Lets a file wait that cannot be saved or deleted in the folder. */
   noteObstacle(name: string, obstacle: Obstacle): void {
     const verb = this.#parts.ring.find(name)?.deleted ? "is deleted" : "stays";
-    this.#wait(name, `${name} ${verb} only in the ring: ${obstacles[obstacle]}`);
+    const code = ["spelling", "reserved", "twin"].includes(obstacle) ? "badName" : "inTheWay";
+    this.#wait(name, { reason: `${name} ${verb} only in the ring: ${obstacles[obstacle]}`, code });
   }
 
   #wait(name: string, reason: WaitReason, { error }: { readonly error?: unknown } = {}): void {
     const before = this.of(name).failure;
     const ms = before?.reason === undefined ? postponedMsMin : Math.min(2 * before.ms, postponedMsMax);
     this.note(name, { failure: { at: this.#parts.clock.now(), ms, reason } });
-    if (typeof reason === "string") this.#parts.notes.reportWaiting(name, { text: reason, error });
+    if ("reason" in reason) this.#parts.notes.reportWaiting(name, { text: reason.reason, error });
   }
 
   /** The files that wait after a failure or are left in the ring, and the reasons. */

@@ -1,11 +1,15 @@
 /** The notes of a mirror. It runs for weeks and tries again and again, so it must not repeat itself. */
 import { basename } from "node:path";
-import { NoSpaceError } from "../../../client/ring_error.ts";
+import { NoSpaceError, RingError } from "../../../client/ring_error.ts";
+import { codeOfError } from "../../../protocol/codes.ts";
+import { optional } from "../../../protocol/field.ts";
+import type { MirrorReport } from "../../../protocol/internal_files/mirror_list.ts";
 import { namesText, quoteText } from "../../../protocol/records/name.ts";
 import type { MirrorEvent } from "../../../protocol/requests.ts";
 import { BoundedMap } from "../../../runtime/bounded_map.ts";
 import type { Clock } from "../../../runtime/clock.ts";
 import { countText } from "../../../runtime/counts.ts";
+import { isFault } from "../../../runtime/system_faults.ts";
 import { ignoreFileName } from "../../../sync/folder/excluded_files.ts";
 import type { Reason } from "../../../sync/folder/selection.ts";
 import { localFailure } from "../../../sync/local_error.ts";
@@ -22,6 +26,9 @@ const deletedMin = 10;
 
 /** An event, with the name of its first file in the folder. */
 export type NotedEvent = Omit<MirrorEvent, "id">;
+
+/** Why a file is stuck. The code selects the reason in an alarm. */
+export type StuckReason = Omit<MirrorReport["stuck"][number], "name">;
 
 /** A file or a folder that is left out. The name of a folder ends in a slash. */
 export interface LeftOut {
@@ -86,18 +93,21 @@ export class Notes {
   }
 
   /** Why a file or a folder could not be mirrored. */
-  explain(name: string, error: unknown): string {
-    // The error is from SQLite, which has the mirror's state. `node:sqlite` gives the reason as text.
-    const isFull = error instanceof Error && /database or disk is full|disk I\/O error/.test(error.message);
-    if (isFull) {
-      return "Cannot save the state of the mirror: the disk with its folder is full, or has failed. " +
+  explain(name: string, error: unknown): StuckReason {
+    // The error is from SQLite, which has the mirror's state.
+    if (isFault(error, "sqliteFull")) {
+      const reason = "Cannot save the state of the mirror: the disk with its folder is full, or has failed. " +
         "Free some disk space on this computer";
+      return { reason, code: "diskFull" };
     }
-    return this.#report.explain(localFailure(error, `mirror ${name}`));
+    const failure = localFailure(error, `mirror ${name}`);
+    const isForbidden = failure instanceof RingError && failure.kind === "forbidden";
+    const { code = isForbidden ? "mayNotWrite" : undefined } = codeOfError(failure);
+    return { reason: this.#report.explain(failure), ...optional("code", code) };
   }
 
   reportFailure(name: string, error: unknown): void {
-    this.warn(this.explain(name, error));
+    this.warn(this.explain(name, error).reason);
   }
 
   /** Prints the names of files and folders that take no part, each of them once. Those of folders end in a slash. */

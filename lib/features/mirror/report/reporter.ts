@@ -16,6 +16,7 @@ import {
 import type { MirrorEvent, MirrorReport } from "../../../protocol/requests.ts";
 import { hostName } from "../../../sync/host_name.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
+import type { StuckReason } from "./notes.ts";
 import type { UnsentFiles } from "./unsent_files.ts";
 
 /** A mirror is behind when it has had work for so long, in milliseconds. */
@@ -35,7 +36,7 @@ interface Sent {
 export class Reporter {
   readonly #parts: MirrorParts;
   readonly #unsent: UnsentFiles;
-  #stuck: ReadonlyMap<string, string> = new Map();
+  #stuck: ReadonlyMap<string, StuckReason> = new Map();
   #busyCount = 0;
   /** The time at which the present work began; `undefined` while there is none. */
   #busySince: number | undefined;
@@ -53,7 +54,7 @@ export class Reporter {
   noteTurn(
     { isIdle, stuck, busyCount = 0 }: {
       readonly isIdle: boolean;
-      readonly stuck: ReadonlyMap<string, string>;
+      readonly stuck: ReadonlyMap<string, StuckReason>;
       readonly busyCount?: number;
     },
   ): void {
@@ -108,9 +109,10 @@ export class Reporter {
     let waiting = 0;
     for (const name of folder.changed.keys()) if (!this.#stuck.has(name)) waiting++;
     for (const name of ring.changed.keys()) if (!this.#stuck.has(name) && !folder.changed.has(name)) waiting++;
-    const stuck = this.#stuck.entries().take(stuckNamedMax).map(([name, reason]) => ({
+    const stuck = this.#stuck.entries().take(stuckNamedMax).map(([name, { reason, code }]) => ({
       name: fitText(name),
       reason: fitText(reason),
+      ...optional("code", code),
     }));
     return {
       ...optional("machine", hostName()),

@@ -12,7 +12,7 @@ import { isSqlite } from "../databases/database_logs.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import { obstacles } from "../notice/local_tree.ts";
 import { mirrorFolder } from "../../../sync/folder/mirror_folder.ts";
-import { choiceFor } from "./notes.ts";
+import { choiceFor, type StuckReason } from "./notes.ts";
 
 /** After this time, a file that keeps changing is stuck, and so is a download that has stopped, in milliseconds. */
 const stuckMs = 10_000;
@@ -24,12 +24,12 @@ const busyDatabaseMs = 3_600_000;
 const newsShare = 1 / 4;
 
 /** The verdict about a name that was passed over: a reason, or that it is not stuck, or not yet. */
-type Verdict = { readonly reason: string } | "free" | "undecided";
+type Verdict = StuckReason | "free" | "undecided";
 
 /** The stuck files of one mirror. */
 export class StuckFiles {
   /** The reasons by the names, as {@linkcode refresh} has found them. The name of a folder may end in a slash. */
-  reasons: ReadonlyMap<string, string> = new Map();
+  reasons: ReadonlyMap<string, StuckReason> = new Map();
   /** How many of them are stuck only because a program keeps writing them. */
   busyCount = 0;
   /** Whether a file may become stuck, or free, without any event. */
@@ -56,16 +56,15 @@ export class StuckFiles {
    */
   refresh(waiting: readonly string[]): void {
     const { tree, folder, notes, clock } = this.#parts;
-    const found = new Map<string, string>();
+    const found = new Map<string, StuckReason>();
     const [before, now] = [this.#waitingSince, clock.now()];
     this.#waitingSince = new Map(waiting.map((name) => [name, before.get(name) ?? now]));
     for (const [name, since] of this.#waitingSince) {
       if (folder.changedAt(name) - since < stuckMs) continue;
       if (folder.changedAt(name) - since < busyDatabaseMs && isSqlite(databaseOf(name), this.#parts)) continue;
-      found.set(
-        name,
-        `${name} is not uploaded yet, as a program keeps writing it: close that program, or wait until it pauses`,
-      );
+      const reason =
+        `${name} is not uploaded yet, as a program keeps writing it: close that program, or wait until it pauses`;
+      found.set(name, { reason, code: "inUse" });
     }
     this.busyCount = found.size;
     this.hasUndecided = false;
@@ -73,17 +72,17 @@ export class StuckFiles {
       const verdict = this.#judge(name);
       if (verdict === "free") folder.noteFree(name);
       else if (verdict === "undecided") this.hasUndecided = true;
-      else found.set(name, verdict.reason);
+      else found.set(name, verdict);
     }
-    for (const reason of found.values()) notes.warn(reason);
+    for (const { reason } of found.values()) notes.warn(reason);
     const needs = new Map<string, number>();
     for (const [name, reason] of this.#books.reasons()) {
       // The user was told these sentences when their files failed.
-      if (typeof reason === "string") found.set(name, reason);
+      if ("reason" in reason) found.set(name, reason);
       else needs.set(reason.file, reason.neededBytes);
     }
     const shortage = this.#tellShortage(needs);
-    for (const name of needs.keys()) found.set(name, `Cannot get ${name}: ${shortage}`);
+    for (const name of needs.keys()) found.set(name, { reason: `Cannot get ${name}: ${shortage}`, code: "diskFull" });
     // A report names only the first files, so other faults come first.
     for (const [name, reason] of this.#findMissing()) found.getOrInsert(name, reason);
     this.reasons = found;
@@ -91,9 +90,9 @@ export class StuckFiles {
 
   /**
    * The missing files with their reasons, first those that the folder has. Tells the user when there are more of them.
-   * `lib/status/mirrors.ts` recognizes both reasons by their words.
+   * Servers of 2.0.0 recognize both reasons by their words.
    */
-  #findMissing(): readonly (readonly [name: string, reason: string])[] {
+  #findMissing(): readonly (readonly [name: string, reason: StuckReason])[] {
     const { ring, selection, notes } = this.#parts;
     const names = ring.missing.keys().filter((name) => selection.findLeftOut(name) === undefined).toArray();
     if (!this.#uploads.isBusy) {
@@ -110,10 +109,15 @@ export class StuckFiles {
       (name) => this.#uploads.findHeld(name) ? "held" : "others",
     );
     const explain = (name: string, state: string) =>
-      [name, `${name} ${state}, as no live server has its content: start the server that is off`] as const;
+      `${name} ${state}, as no live server has its content: start the server that is off`;
     return [
-      ...held.map((name) => explain(name, "is up to date in this folder, but missing in the ring")),
-      ...others.map((name) => explain(name, "is missing")),
+      ...held.map((name) =>
+        [name, {
+          reason: explain(name, "is up to date in this folder, but missing in the ring"),
+          code: "onlyInMirror",
+        }] as const
+      ),
+      ...others.map((name) => [name, { reason: explain(name, "is missing"), code: "missing" }] as const),
     ];
   }
 
@@ -138,7 +142,7 @@ export class StuckFiles {
     try {
       return this.#examine(name.replace(/\/$/, ""), { isFolder: name.endsWith("/") });
     } catch (error) {
-      return { reason: this.#parts.notes.explain(name, error) };
+      return this.#parts.notes.explain(name, error);
     }
   }
 
@@ -150,19 +154,20 @@ export class StuckFiles {
         reason: `${name}/ is left out, as it is a mirror itself. ` +
           `To keep it so, add /${name}/ to ${ignoreFileName}; ` +
           `to mirror it here, stop its mirror, and delete ${name}/${mirrorFolder}`,
+        code: "inTheWay",
       };
     }
     if ((rule !== undefined && rule !== "unfinished") || (isFolder && selection.ignoresAllIn(name))) return "free";
     const found = name === "" ? { type: "folder" } as const : tree.look(name);
-    if (found.type === "twin") return { reason: `${name} is not mirrored: ${obstacles.twin}` };
+    if (found.type === "twin") return { reason: `${name} is not mirrored: ${obstacles.twin}`, code: "badName" };
     // Some programs, such as those of WSL, can make such a file.
     if (found.type === "reserved" && tree.list(parentOf(name)).some((one) => one.name === name)) {
-      return { reason: `${name} is not uploaded: ${system.name} does not allow this name; rename it` };
+      return { reason: `${name} is not uploaded: ${system.name} does not allow this name; rename it`, code: "badName" };
     }
     if (rule === "unfinished" && found.type === "file") {
       const ageMs = Math.abs(clock.date() - found.facts.modified);
       const reason = `${name} is not uploaded, as its name is that of an unfinished download. ${choiceFor(name)}`;
-      return ageMs < stuckMs ? "undecided" : { reason };
+      return ageMs < stuckMs ? "undecided" : { reason, code: "unfinishedDownload" };
     }
     // This throws while the folder cannot be read.
     if (found.type === "folder") tree.list(name);
@@ -174,9 +179,11 @@ export class StuckFiles {
       };
     }
     const invalid = nameError(ring.nameInRing(name));
-    if (invalid !== undefined) return { reason: invalid };
+    if (invalid !== undefined) return { reason: invalid, code: "badName" };
     const record = ring.find(name);
     const secret = record && !record.deleted ? selection.reasonForContent(name) : undefined;
-    return secret === undefined ? "free" : { reason: exclusionSentence({ name, reason: secret }) };
+    return secret === undefined
+      ? "free"
+      : { reason: exclusionSentence({ name, reason: secret }), code: "wouldPublish" };
   }
 }

@@ -8,6 +8,7 @@
  */
 import { openSqlite } from "../../../runtime/system/sqlite.ts";
 import { realPath } from "../../../runtime/system/files.ts";
+import { isFault } from "../../../runtime/system_faults.ts";
 import { ifFound } from "../../../storage/system/data_directory.ts";
 import { infoOf } from "../../../sync/folder/folder_survey.ts";
 import { WatchedTree } from "../../../sync/folder/watched_tree.ts";
@@ -135,7 +136,7 @@ function findDamage(folder: string): { readonly place?: MirroredPlace | undefine
     return database.prepare("PRAGMA quick_check(1)").get()?.quick_check === "ok" ? undefined : { place };
   } catch (error) {
     // The next opening reports all other errors.
-    return /malformed|not a database|no such table/.test(String(error)) ? { place } : undefined;
+    return isFault(error, "sqliteDamaged") ? { place } : undefined;
   } finally {
     for (const ending of endings) ifFound(() => Deno.removeSync(copy + ending));
   }

@@ -4,6 +4,7 @@
  */
 import pLimit from "p-limit";
 import { hash } from "node:crypto";
+import { optional } from "../../../protocol/field.ts";
 import { foldersOf, nameError, parentOf } from "../../../protocol/records/name.ts";
 import { system } from "../../../runtime/system/system.ts";
 import { forEachInTurns, Turns } from "../../../runtime/turn.ts";
@@ -329,8 +330,11 @@ export class DueNames {
     const text = `${name} stays only in the ring: ${reasonText(reason)}`;
     // `stuck_files.ts` tells what to do about an inner mirror.
     const isInner = reason === "mirror";
+    const code = isInner ? "inTheWay" : reason === "unfinished" ? "unfinishedDownload" : undefined;
     const advice = isInner ? "" : `. ${choiceFor(leftOut.name)}`;
-    this.#books.note(name, { progress: { type: "leftInRing", reason: text + advice } });
+    this.#books.note(name, {
+      progress: { type: "leftInRing", reason: { reason: text + advice, ...optional("code", code) } },
+    });
     if (!isInner) turn.missed.push(leftOut);
   }
 
@@ -343,7 +347,7 @@ export class DueNames {
     else this.#books.settle(name);
     if (!isInRing) return;
     const text = `${name} stays only in the ring: ${obstacles.reserved}`;
-    this.#books.note(name, { progress: { type: "leftInRing", reason: text } });
+    this.#books.note(name, { progress: { type: "leftInRing", reason: { reason: text, code: "badName" } } });
     this.#parts.notes.warn(text);
   }
 

@@ -5,7 +5,9 @@ import type { Files, Refused } from "../../../files/backend.ts";
 import { lineForKey } from "../../../files/history/key_undo.ts";
 import type { KeyRights } from "../../../files/key_rights.ts";
 import { ResourceError } from "../../../files/problem.ts";
+import { explain } from "../../../protocol/advice.ts";
 import { lineOfStep } from "../../../protocol/change_list.ts";
+import { pickCode } from "../../../protocol/codes.ts";
 import { optional } from "../../../protocol/field.ts";
 import { previewId } from "../../../protocol/records/deploy_names.ts";
 import { headersName, isHeadersFile } from "../../../protocol/records/name.ts";
@@ -118,7 +120,9 @@ export class DeployAnswers {
     const since = changes.deploys.deployed;
     const all = await changes.records.read();
     const target = keepForKey(all, key).find((deploy) => deploy.id === id && mayDeploy(key, deploy.folder));
-    if (target === undefined) throw new ResourceError(404, `There is no deploy ${id}: \`ring deploys\` shows the IDs`);
+    if (target === undefined) {
+      throw errorOf({ status: 404, ...explain(`There is no deploy ${id}`, { code: "unknownDeploy", args: { id } }) });
+    }
     const { folder, label } = target;
     const keyFrom = key === undefined ? request.keyFrom : key.pastFrom(folder);
     await waitUntil(() => backend.server.isCurrent || backend.findStandIn() !== undefined);
@@ -134,11 +138,13 @@ export class DeployAnswers {
       }
       const relayed = await standIn.rollBack({ id, ...optional("dryRun", dryRun), ...optional("keyFrom", keyFrom) });
       // The verdict of another server is that for the owner.
-      const { verdict: { refusal } = {}, ...answer } = relayed;
-      return key === undefined ? relayed : { ...answer, verdict: { ...optional("refusal", refusal) } };
+      const { verdict = {}, ...answer } = relayed;
+      return key === undefined
+        ? relayed
+        : { ...answer, verdict: { ...optional("refusal", verdict.refusal), ...pickCode(verdict) } };
     }
-    const lack = backend.server.isCurrent ? await backend.past.findLack() : incomplete.error;
-    if (lack !== undefined) throw new ResourceError(503, lack);
+    const lack = backend.server.isCurrent ? await backend.past.findLack() : incomplete;
+    if (lack !== undefined) throw errorOf({ ...lack, status: 503 });
     const deploys = all.filter((deploy) => deploy.folder === folder);
     const plan = await planRollback(backend, { target, deploys, keyFrom });
     if ("status" in plan) throw errorOf(plan);
@@ -158,7 +164,9 @@ export class DeployAnswers {
     if (dryRun || (steps.length === 0 && changes.merges.mixed.length === 0 && liveOf(deploys) === target)) {
       return planned;
     }
-    if (verdict?.refusal !== undefined) throw new ResourceError(verdict.isTemporary ? 503 : 409, verdict.refusal);
+    if (verdict?.refusal !== undefined) {
+      throw new ResourceError(verdict.isTemporary ? 503 : 409, verdict.refusal, verdict);
+    }
     const stored = keyFrom === undefined
       ? lines
       : steps.map(({ item, replaces, to }) => lineForKey({ item, replaces, to }));
@@ -208,6 +216,6 @@ function keepForKey(deploys: readonly DeployRecord[], key: KeyRights | undefined
   return deploys.filter((deploy) => !ended.has(deploy));
 }
 
-function errorOf({ status, error = "Nothing was changed; try again" }: Refused): ResourceError {
-  return new ResourceError(status, error);
+function errorOf({ status, error = "Nothing was changed; try again", ...code }: Refused): ResourceError {
+  return new ResourceError(status, error, code);
 }

@@ -10,6 +10,7 @@ import { RecordQuery } from "../../../../lib/storage/database/record_row.ts";
 import { replaceMethod } from "../../../server/double.ts";
 import { ip, untilAlive } from "../../../server/ring.ts";
 import { eventually } from "../../../support/eventually.ts";
+import { assertRefused } from "../../../support/refusals.ts";
 import { fillFolder } from "../../many_files.ts";
 import { testAsOwner, testWithoutSite } from "../../owner.ts";
 import { useTerminal } from "../../terminal.ts";
@@ -139,7 +140,7 @@ testAsOwner("a file does not come back from the bin without its password", async
   await put(owner, { "www/_headers": "/m/*\n  Basic-Auth: ada:secret\n", "www/m/a": "a", "www/b": "b", "www/c": "c" });
   for (const name of ["m/a", "_headers", "b"]) await owner.run(`delete www/${name}`);
   assertStringIncludes((await owner.run("restore www/ --deleted --dry-run")).output, "would skip some files");
-  assertStringIncludes((await owner.run("restore www/ --deleted --yes")).output, "would lose its password");
+  await assertRefused(() => owner.run("restore www/ --deleted --yes"), "losesPassword");
   assertEquals(await owner.names(), ["www/b", "www/c"]);
 });
 

@@ -1,8 +1,6 @@
 /** The notes of a mirror. */
 import { assertEquals } from "@std/assert";
 import { systemClock } from "../../../../lib/runtime/clock.ts";
-import { explainErrors } from "../../../../lib/status/reasons.ts";
-import { NoSpaceError } from "../../../../lib/features/mirror/act/download_space.ts";
 import { batchBytesMax, Transfers } from "../../../../lib/features/mirror/act/transfers.ts";
 import { Notes } from "../../../../lib/features/mirror/report/notes.ts";
 import { noProgress } from "../../../../lib/sync/report.ts";
@@ -14,8 +12,9 @@ Deno.test("an alarm blames a mirror's full disk on its computer, and not on the 
   const lines = { print: ignore, printFile: ignore, warn: ignore, remark: ignore, remarkOnce: ignore };
   const report = { ...lines, explain: String, progress: () => noProgress };
   using notes = new Notes(report, { isPrivate: true, clock: systemClock });
-  const reasons = [notes.explain("a", new Error("database or disk is full")), new NoSpaceError("a", 1).message];
-  for (const reason of reasons) assertEquals(explainErrors([reason]), explainErrors(["no space left on device"]));
+  for (const error of [new Error("database or disk is full"), new Error("No space left on device (os error 28)")]) {
+    assertEquals(notes.explain("a", error).code, "diskFull");
+  }
 });
 
 testWithoutSite("a mirror that ends during a large upload reports no failure", async (owner) => {
