@@ -4,6 +4,7 @@
  */
 import { optional } from "../protocol/field.ts";
 import { commandId } from "../protocol/records/command_id.ts";
+import { type CommandKind, shortenKind } from "../protocol/records/command_kind.ts";
 import { printable } from "../protocol/records/name.ts";
 import { shortenWhat } from "../protocol/records/origin.ts";
 import type { FileAnswer, InCommand, StatusAnswer, UnreachedServer } from "../protocol/requests.ts";
@@ -114,8 +115,9 @@ export class Remote {
   }
 
   /** Begins a command that writes. The log shows it as `what`, such as `sync site/`. */
-  beginCommand(what: string, { forPreview = false } = {}): void {
-    this.#command = { command: commandId(Date.now()), what: shortenWhat(what), ...(forPreview && { forPreview }) };
+  beginCommand(what: string, kind: CommandKind, { forPreview = false } = {}): void {
+    const described = { what: shortenWhat(what), kind: shortenKind(kind) };
+    this.#command = { command: commandId(Date.now()), ...described, ...(forPreview && { forPreview }) };
     this.#warnings.clear();
     // A connection belongs to the command in which it was opened.
     this.#closeKept();
@@ -125,7 +127,7 @@ export class Remote {
    * The same ring for a command that runs at the same time as this one: its writes are not mixed with others in the
    * log.
    */
-  another(what: string): Remote {
+  another(what: string, kind: CommandKind): Remote {
     const remote = new Remote({ ...this.#options, answering: this.#answering });
     remote.#remarks = this.#remarks;
     remote.#connectOptions = this.connectOptions();
@@ -136,7 +138,7 @@ export class Remote {
     remote.remark = (text) => this.remark(text);
     remote.noteConnection = (client) => this.noteConnection(client);
     remote.warn = (text) => this.warn(text);
-    remote.beginCommand(what);
+    remote.beginCommand(what, kind);
     return remote;
   }
 

@@ -1,15 +1,14 @@
 /**
- * Finds out from the lines of one change where a folder moves as a whole. Clients do not name the new folder: they put
- * each content under a new name, and mark the deletion of its old name as `moved`, with the fact `removes`.
+ * Finds where a change moves a folder as a whole. Its command may state both names, as `ring move` does. Otherwise
+ * they follow from the source of each line: a mirror moves many folders at once, and a client of 2.0.0 states nothing.
+ * Either way the lines have to put each content under its new name, and delete the old one as `moved`, with `removes`.
  */
 import { placeOf } from "../protocol/internal_files/names.ts";
 import { factOf } from "../protocol/records/facts.ts";
-import { foldersAbove, isWithin } from "../protocol/records/name.ts";
+import { foldersAbove, isWithin, toName } from "../protocol/records/name.ts";
 import { depthOf } from "../protocol/records/removal.ts";
-import type { ListedFile } from "../protocol/requests.ts";
-
-/** How many new names of one content are tried. */
-const candidatesMax = 16;
+import type { FileChange, Source } from "./backend.ts";
+import { currentRequester } from "./client_changes.ts";
 
 /**
  * The contents at a place by their names, which are normalized. The name of a folder without files ends with a slash.
@@ -25,14 +24,27 @@ export class Moves {
 
   /** The same names, by each place that they are at. Filled on demand: a change may concern a thousand links. */
   readonly #movedByPlace = new Map<string, string[]>();
-  #putsByContent: ReadonlyMap<string | undefined, readonly string[]> | undefined;
+  /** The folders that the lines move, and their new names. */
+  readonly #oldFolders = new Set<string>();
+  readonly #newFolders = new Set<string>();
 
-  constructor(lines: readonly ListedFile[]) {
-    for (const line of lines.some(({ moved }) => moved) ? lines : []) {
+  constructor(lines: readonly FileChange[]) {
+    const sources = new Map<string, string>();
+    for (const [index, line] of lines.some(({ moved }) => moved) ? lines.entries() : []) {
       const name = placeOf(line.name);
       if (name === undefined) continue;
-      if (line.sha256 !== undefined) this.#puts.set(name, line.sha256);
-      else if (line.moved) this.#moved.set(name, factOf(line, "removes") ?? 0);
+      if (line.sha256 !== undefined) {
+        this.#puts.set(name, line.sha256);
+        sources.set(name, placeOf(toName(sourcesOf(lines, index)[0]?.name ?? "")) ?? "");
+      } else if (line.moved) this.#moved.set(name, factOf(line, "removes") ?? 0);
+    }
+    for (const [to, from] of sources) {
+      const depth = this.#moved.get(from);
+      const folder = depth &&
+        foldersAbove(from).slice(depth - 1).find(({ length }) => to.endsWith(from.slice(length - 1)));
+      if (!folder) continue;
+      this.#oldFolders.add(folder);
+      this.#newFolders.add(to.slice(0, to.length - (from.length - folder.length)));
     }
   }
 
@@ -54,23 +66,17 @@ export class Moves {
     const names = [...contents.keys()];
     const isRemoved = (depth = 0) => depth > 0 && depth <= depthOf(place);
     if (names.length === 0 || !names.every((name) => isRemoved(this.#moved.get(name)))) return undefined;
-    const sample = names.reduce((a, b) => b.length > a.length ? b : a);
-    this.#putsByContent ??= Map.groupBy(this.#puts.keys(), (name) => this.#puts.get(name));
-    const copies = this.#putsByContent.get(contents.get(sample)) ?? [];
     const isTarget = (to: string) =>
       !isWithin(to, place) && !isWithin(place, to) &&
       names.every((name) => this.#puts.get(to + name.slice(place.length)) === contents.get(name));
-    // The outermost folder comes first: two folders in it may have equal contents.
-    for (const folder of foldersAbove(sample).slice((this.#moved.get(sample) ?? 1) - 1, depthOf(place))) {
-      const end = `/${sample.slice(folder.length)}`;
-      const found = copies.filter((name) => name.endsWith(end)).slice(0, candidatesMax + 1)
-        .map((name) => name.slice(0, name.length - (sample.length - place.length)));
-      const targets = found.filter(isTarget);
-      if (targets.length === 0) continue;
-      // A subfolder may have equal files of the same names. The other files of the move decide then.
-      const outerOf = (to: string) => to.slice(0, to.length - (place.length - folder.length));
-      const left = targets.length === 1 ? targets : targets.filter((to) => this.#hasAll(folder, outerOf(to)));
-      return left.length === 1 && found.length <= candidatesMax ? left[0] : undefined;
+    const stated = statedTargetOf(place);
+    if (stated !== undefined && isTarget(stated)) return stated;
+    for (const folder of foldersAbove(place).filter((folder) => this.#oldFolders.has(folder))) {
+      // A mirror cannot tell equal files apart. If several new folders fit, the other files of the move decide.
+      const rest = place.slice(folder.length);
+      const fitting = [...this.#newFolders].filter((to) => isTarget(to + rest));
+      const left = fitting.length > 1 ? fitting.filter((to) => this.#hasAll(folder, to)) : fitting;
+      if (fitting.length > 0) return left.length === 1 ? left[0] + rest : undefined;
     }
     return undefined;
   }
@@ -79,4 +85,22 @@ export class Moves {
   #hasAll(from: string, to: string): boolean {
     return this.namesAt(from).every((name) => name.endsWith("/") || this.#puts.has(to + name.slice(from.length)));
   }
+}
+
+/** The new name of a file or a folder, if the current command says that it moves that folder, or one above it. */
+function statedTargetOf(place: string): string | undefined {
+  const { kind } = currentRequester() ?? {};
+  const [from, to] = kind?.type === "move" ? [kind.from, kind.to].map((path) => path && toName(path)) : [];
+  return from?.endsWith("/") && to?.endsWith("/") && place.startsWith(from) ? to + place.slice(from.length) : undefined;
+}
+
+/** The file that a line of a change copies. Clients move a file with two lines, of which the second one deletes it. */
+export function sourcesOf(files: readonly FileChange[], index: number): readonly Source[] {
+  const { sha256, source, more = "" } = files[index] ?? {};
+  if (source !== undefined) return [source];
+  // A version under an earlier name has the readers of that name.
+  const { name: earlier, stamp } = factOf({ more }, "restores") ?? {};
+  if (earlier !== undefined && stamp !== undefined) return [{ name: earlier, stamp, more }];
+  const next = files[index + 1];
+  return sha256 !== undefined && next?.moved === true ? [{ name: next.name }] : [];
 }

@@ -4,6 +4,7 @@
  */
 import type { Replies, Undone } from "../protocol/http_replies.ts";
 import { commandId } from "../protocol/records/command_id.ts";
+import { type CommandKind, shortenKind } from "../protocol/records/command_kind.ts";
 import { ignoring } from "../runtime/errors.ts";
 import { inPageWords } from "./advice.ts";
 import { logIn } from "./login/log_in.ts";
@@ -50,10 +51,11 @@ export function serverTime(): number {
  *
  * @param what the command as users would type it, for example `delete photos/`
  */
-export function beginCommand(what: string): { id: string; headers: { "Ring-Command": string } } {
+export function beginCommand(what: string, kind: CommandKind): { id: string; headers: Record<string, string> } {
   const id = commandId(serverTime());
   const text = encodeURIComponent(what.toWellFormed().slice(0, 300));
-  return { id, headers: { "Ring-Command": `${id} ${text}` } };
+  const json = encodeURIComponent(JSON.stringify(shortenKind(kind)));
+  return { id, headers: { "Ring-Command": `${id} ${text}`, "Ring-Command-Kind": json } };
 }
 
 /**
@@ -62,7 +64,8 @@ export function beginCommand(what: string): { id: string; headers: { "Ring-Comma
  * @param options a dry run changes nothing, and returns the same numbers
  */
 export function undoCommand(id: string, { isDryRun = false } = {}): Promise<ChangedBack> {
-  return changeBack("undo", { id, ...(isDryRun ? { "dry-run": "" } : {}) }, { what: `undo ${id}` });
+  const query = { id, ...(isDryRun && { "dry-run": "" }) };
+  return changeBack("undo", query, { what: `undo ${id}`, kind: { type: "undo", id } });
 }
 
 /**
@@ -87,9 +90,9 @@ export function restoreAll(
 export async function changeBack(
   action: "undo" | "restore" | "undelete",
   requests: Record<string, string> | Record<string, string>[],
-  { what, body = null }: { what: string; body?: string | null },
+  { what, kind = { type: "restore" }, body = null }: { what: string; kind?: CommandKind; body?: string | null },
 ): Promise<ChangedBack> {
-  const { id, headers } = beginCommand(what);
+  const { id, headers } = beginCommand(what, kind);
   const done: Undone = { restored: 0, deleted: 0, kept: 0, names: [] };
   for (const parameters of [requests].flat()) {
     let after: string | undefined = "";

@@ -29,6 +29,7 @@ const systemCodes = ["diskFull", "permissionDenied", "readOnlyDisk", "diskError"
  * @param what What failed, as it follows "Cannot": `read "a.html"`.
  */
 export function localFailure(cause: unknown, what: string): unknown {
+  // deno-lint-ignore ring/no-text-match -- finds a character of the path, whatever the wording is
   const isNotUtf8 = cause instanceof Deno.errors.NotFound && what.includes("\ufffd");
   const reason = isNotUtf8 ? notUtf8Reason : systemReason(cause);
   if (reason === undefined) return cause;

@@ -10,7 +10,7 @@ export async function fillFolder(
   { count, more }: { readonly count: number; readonly more?: string },
 ): Promise<void> {
   const body = new TextEncoder().encode(folder);
-  await owner.context().another("put").ask(async (client) => {
+  await owner.context().another("put", { type: "put" }).ask(async (client) => {
     const { sha256 = "" } = await client.put(`${folder}0.txt`, { size: body.length, body, beside: true });
     const file = { sha256, size: body.length, contentType: "text/plain", ...(more && { more }) };
     await client.change(Array.from({ length: count }, (_, index) => ({ name: `${folder}${index}.txt`, ...file })));

@@ -33,7 +33,7 @@ testWithNet("Remote: learns the servers once, along with any request", async () 
     readOptions: () => Promise.resolve({ timeoutMs: 20_000 }),
     onServers: (addresses) => learned.push(addresses.toSorted()),
   });
-  for (const one of [remote, remote, remote.another("list")]) {
+  for (const one of [remote, remote, remote.another("list", { type: "other" })]) {
     await one.ask((client) => Array.fromAsync(client.list()));
   }
   assertEquals(learned, [[ring.server(0).address, ring.server(1).address].sort()]);
@@ -50,7 +50,7 @@ testWithNet("Remote: a connection is not kept after an error, nor for another co
   await assertRejects(() => remote.ask((client) => client.get("missing")), RingError);
   assert(first.closed);
   const second = await connection();
-  remote.beginCommand("put");
+  remote.beginCommand("put", { type: "other" });
   assert(second.closed);
   const third = await connection();
   keeping[Symbol.dispose]();

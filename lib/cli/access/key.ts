@@ -118,7 +118,7 @@ export const keyCommand: Command = {
 
 /** A command that needs the ring's secret. */
 function subcommand(
-  name: string,
+  name: "add" | "list" | "remove",
   act: (client: RingClient, context: CommandContext, given: GivenFlags) => Promise<JsonFields>,
 ): Command {
   return {
@@ -134,7 +134,10 @@ To share an album: ring key add Oma --link --read Holiday/ --days 30
     async run(context, given) {
       assertNoKey((await context.connectOptions()).secret, `${name} keys`);
       const json = await context.ask((client) => act(client, context, given));
-      if (name !== "list") await noteLastCommand(context, `key ${name} ${given.argument.text}`);
+      if (name !== "list") {
+        const names = given.argument.text;
+        await noteLastCommand(context, `key ${name} ${names}`, { type: `${name}Key`, names });
+      }
       return { json };
     },
   };

@@ -68,7 +68,7 @@ async function listDeploys(context: CommandContext, prefix: string): Promise<Out
 /** Ends the previews that the argument names, each with the earlier ones of its name. */
 async function endPreviews(context: CommandContext, given: GivenFlags): Promise<Outcome> {
   const [{ text }, prefix] = [given.argument, readRingFolder(given.value("to"))];
-  context.beginCommand("deploys end");
+  context.beginCommand("deploys end", { type: "other" });
   const previews = await context.askPast((client) => client.previews(prefix));
   const [{ name }, word] = [previewNameOf(text), previewInUrl(text) ?? text];
   const named = previews.filter((preview) => preview.name === name);
@@ -86,7 +86,7 @@ async function endPreviews(context: CommandContext, given: GivenFlags): Promise<
       name !== undefined && name === preview.name && folder === preview.folder && made <= preview.made;
     for (const one of [preview, ...previews.filter(isEarlier)]) ended.add(one);
   }
-  await noteLastCommand(context, `deploys end ${word}`);
+  await noteLastCommand(context, `deploys end ${word}`, { type: "other" });
   for (const { id, folder } of ended) context.print(`ended the preview ${previewId(id)} of ${folder || "/"}`);
   return { json: { ended: [...ended].map(({ id }) => previewId(id)) } };
 }

@@ -2,9 +2,10 @@
 import type { RingClient } from "../../client/client.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { commandTime } from "../../protocol/records/command_id.ts";
+import { endsWithName } from "../../protocol/records/command_text.ts";
 import { movedFrom, movedTo } from "../../protocol/records/move.ts";
 import { quoteText } from "../../protocol/records/name.ts";
-import { originOf } from "../../protocol/records/origin.ts";
+import { originJson, originOf } from "../../protocol/records/origin.ts";
 import type { LoggedCommand } from "../../protocol/requests.ts";
 import { logRecordsMax } from "../../protocol/wire/history_messages.ts";
 import { stampMillis } from "../../ring/stamp.ts";
@@ -113,7 +114,7 @@ export function describeCommand(command: LoggedCommand): string {
   const { what = "", put, deleted, names: [name = ""], moved = 0, move, adopted = 0 } = command;
   const { madeFolders = [], removedFolders = [] } = command;
   const isOne = put + deleted === 1 && adopted === 0;
-  if (isOne && what.endsWith(name)) return what;
+  if (isOne && endsWithName(what, name)) return what;
   const changes = isOne ? [`${put === 1 ? "put" : "deleted"} ${name}`] : [
     ...(move === undefined ? [] : [describeMove(move, moved)]),
     ...(put > moved + adopted ? [`${numberText(put - moved - adopted)} put`] : []),
@@ -132,7 +133,7 @@ function describeMove({ from, to, files }: NonNullable<LoggedCommand["move"]>, m
   return `moved ${files === 1 ? "" : `${numberText(files)} files from `}${from || "/"} to ${to || "/"}${others}`;
 }
 
-function commandJson({ from, until, ...command }: LoggedCommand): Record<string, unknown> {
+function commandJson({ from, until, kind: _, ...command }: LoggedCommand): Record<string, unknown> {
   return { ...command, from: new Date(from), until: new Date(until) };
 }
 
@@ -163,15 +164,14 @@ async function showVersions(context: CommandContext, name: string): Promise<Outc
     const json = versions.map((record) => {
       const { stamp, size, sha256, contentType, deleted } = record;
       const written = new Date(stampMillis(stamp));
-      const { command: id, ...origin } = originOf(record);
       const names = {
         ...(earlier.includes(record) && { name: record.name }),
         movedFrom: movedFrom(record),
         movedTo: movedTo(record),
       };
       return deleted
-        ? { written, deleted, stamp, id, ...origin, ...names }
-        : { written, size, sha256, contentType, stamp, id, ...origin, ...names };
+        ? { written, deleted, stamp, ...originJson(record), ...names }
+        : { written, size, sha256, contentType, stamp, ...originJson(record), ...names };
     });
     return { json: { name, versions: json } };
   });

@@ -84,7 +84,7 @@ export async function purge(
   context: CommandContext,
   { name, yes, dryRun }: PurgeOptions,
 ): Promise<Outcome> {
-  context.beginCommand(`purge ${name}`);
+  context.beginCommand(`purge ${name}`, { type: "purge" });
   const isFolder = isFolderName(name);
   const { names, previewed } = isFolder
     ? await context.askPast((client) => listPurged(client, name))

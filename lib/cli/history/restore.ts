@@ -194,7 +194,7 @@ async function undo(
   // If the user repeats `ring undo` too often, it would take back the first upload, and so delete the whole site.
   if (id === "" && !yes) await assertSiteStays(context, steps);
   // The server parses this text to find out which command was undone.
-  context.beginCommand(`undo ${command}`);
+  context.beginCommand(`undo ${command}`, { type: "undo", id: command });
   // A smaller plan is quick, even if the connection was slow.
   using _ = steps.length > pageRecordsMax ? showUndoEstimate(context, planMs) : undefined;
   await warnKeyOfOlderHeaders(context, steps.filter(({ to }) => to).map(({ item }) => item));
@@ -273,7 +273,10 @@ export async function restoreFiles(
   const earlier = steps.find(({ item, to }) => to && toName(to.name) !== toName(item))?.to?.name;
   if (earlier !== undefined) context.remark(`At that time, its name was ${quotePath(earlier)}`);
   if (dryRun) return await printSteps(context, { steps, json });
-  context.beginCommand(`restore ${name} as of ${formatTime(time)}`);
+  context.beginCommand(`restore ${name} as of ${formatTime(time)}`, {
+    type: "restore",
+    ...(isFolderName(name) && { folder: prefix }),
+  });
   // A database and its logs change together, or not at all.
   const mode = !isFolderName(name) && (steps.length > 1 || earlier !== undefined) ? "whole" : "together";
   const deploy = status && deployOf(status, [name]);

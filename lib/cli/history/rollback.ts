@@ -18,7 +18,7 @@ export async function rollBack(
 ): Promise<Outcome> {
   await context.useStandIn();
   const status = await context.status();
-  context.beginCommand(`publish ${id}`);
+  context.beginCommand(`publish ${id}`, { type: "deploy" });
   const plan = await context.askPast((client) => client.rollBack(id, { dryRun: true }));
   const { folder, verdict = {} } = plan;
   const opensNew = status.site !== undefined;

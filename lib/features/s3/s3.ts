@@ -191,7 +191,8 @@ export class S3 {
     if (isRead(request)) return request.headers.authorization === undefined ? await answer() : unshared(await answer());
     const client = authorization.keyOf(request)?.requester ?? { by: clientOf(request) };
     using _ = keepWaiting(request);
-    return await handleFor({ ...client, ...sharingOf(request), what: programOf(request) }, answer);
+    const program = { kind: { type: "program" }, what: programOf(request) } as const;
+    return await handleFor({ ...client, ...sharingOf(request), ...program }, answer);
   }
 
   /** Calls `handle`, unless its answer depends on files that this server lacks (`../../web/files/partial_lists.ts`). */

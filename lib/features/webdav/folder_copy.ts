@@ -76,8 +76,10 @@ export class FolderCopy {
    * @throws {ChangedError} If others change the same files meanwhile.
    */
   copy(copying: FolderCopying): Promise<void> {
-    const what = `${copying.isMove ? "move" : "copy"} ${copying.from}/ to ${copying.to}/`;
-    return inCommand({ what, id: this.#command }, () => this.#copy(copying));
+    const [from, to] = [`${copying.from}/`, `${copying.to}/`];
+    const what = `${copying.isMove ? "move" : "copy"} ${from} to ${to}`;
+    const kind = copying.isMove ? { type: "move", from, to } as const : { type: "other" } as const;
+    return inCommand({ what, kind, id: this.#command }, () => this.#copy(copying));
   }
 
   async #copy(copying: FolderCopying): Promise<void> {

@@ -14,6 +14,7 @@ import type { ChangeOptions, ChangeResult, FileChange, Files } from "../../files
 import { currentRequester, handleFor } from "../../files/client_changes.ts";
 import { internalNames, pathFolders } from "../../protocol/internal_files/names.ts";
 import { commandId } from "../../protocol/records/command_id.ts";
+import { type CommandKind, shortenKind } from "../../protocol/records/command_kind.ts";
 import { contentTypeOf, storedContentType } from "../../file_kinds/content_type.ts";
 import { foldersOf, nameError, quoteText, toName } from "../../protocol/records/name.ts";
 import { shortenWhat } from "../../protocol/records/origin.ts";
@@ -230,7 +231,7 @@ export class Resources extends FileTree {
   ): Promise<ChangeResult> {
     const options = { isWhole: true, areKeys: true, ...(beforeSteps && { beforeSteps }) };
     const change = () => this.backend.changeFiles(files, options);
-    return await (what === undefined ? change() : inCommand({ what }, change));
+    return await (what === undefined ? change() : inCommand({ what, kind: { type: "other" } }, change));
   }
 
   /** Notes that a folder was removed: those above may have lost their last file. */
@@ -302,13 +303,17 @@ export function deletionOf({ name, stamp }: ClientFile, path: string): ListedFil
  * belongs to that.
  */
 export function inCommand<Result>(
-  { what, id = commandId(Date.now()) }: { readonly what: string; readonly id?: string },
+  { what, kind, id = commandId(Date.now()) }: {
+    readonly what: string;
+    readonly kind: CommandKind;
+    readonly id?: string;
+  },
   change: () => Result,
 ): Result {
   const client = currentRequester();
   if (client === undefined || client.command !== undefined) return change();
   const text = shortenWhat(client.what === undefined ? what : `${what} (${client.what})`);
-  return handleFor({ ...client, command: id, what: text }, change);
+  return handleFor({ ...client, command: id, what: text, kind: shortenKind(kind) }, change);
 }
 
 /** The content type of a copy: programs often put a file under another name first, and then rename it. */

@@ -34,7 +34,7 @@ export function versionsFor(
 }
 
 function withoutAuthor(record: FileRecord): FileRecord {
-  return { ...record, more: withFacts(record.more, { by: undefined, what: undefined }) };
+  return { ...record, more: withFacts(record.more, { by: undefined, what: undefined, kind: undefined }) };
 }
 
 /**

@@ -8,6 +8,7 @@ import { toName } from "../../protocol/records/name.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { FileChange, Files, NameOptions, Source } from "../backend.ts";
+import { sourcesOf } from "../place_move.ts";
 
 /** The purpose of a write. */
 export type Intent =
@@ -72,15 +73,4 @@ function decodeIntent(write: Write, { setsAcl = false }: NameOptions = {}): Inte
     if (isAsked) return { type: "setAccess", acl, keepsContent };
   }
   return { type: isRestore ? "restore" : sources.length > 0 ? "copy" : "upload" };
-}
-
-/** The file that a line of a change copies. Clients move a file with two lines, of which the second one deletes it. */
-export function sourcesOf(files: readonly FileChange[], index: number): readonly Source[] {
-  const { sha256, source, more = "" } = files[index] ?? {};
-  if (source !== undefined) return [source];
-  // A version under an earlier name has the readers of that name.
-  const { name: earlier, stamp } = factOf({ more }, "restores") ?? {};
-  if (earlier !== undefined && stamp !== undefined) return [{ name: earlier, stamp, more }];
-  const next = files[index + 1];
-  return sha256 !== undefined && next?.moved === true ? [{ name: next.name }] : [];
 }

@@ -2,7 +2,6 @@
 import { isMarker } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { commandTime } from "../../protocol/records/command_id.ts";
-import { commandKindOf } from "../../protocol/records/command_kind.ts";
 import { factOf, type Move } from "../../protocol/records/facts.ts";
 import { movedTo } from "../../protocol/records/move.ts";
 import { originOf } from "../../protocol/records/origin.ts";
@@ -50,7 +49,7 @@ export class CommandList {
    * full. `hasReplaced` says that the write has given a file another content.
    */
   add(record: FileRecord, { hasReplaced = false } = {}): boolean {
-    const { command: id = "", by, computer, login, what } = originOf(record);
+    const { command: id = "", by, computer, login, what, kind } = originOf(record);
     const time = stampMillis(record.stamp);
     const index = this.list.findIndex((command) => command.id === id && (id !== "" || mayHaveWritten(command, time)));
     const known = index === -1 ? undefined : this.list[index];
@@ -65,6 +64,7 @@ export class CommandList {
       ...(computer === undefined ? {} : { computer }),
       ...(login === undefined ? {} : { login }),
       ...(what === undefined ? {} : { what }),
+      ...(kind === undefined ? {} : { kind }),
     };
     const at = known === undefined ? this.list.length : index;
     if (isMarker(record.name)) {
@@ -76,8 +76,7 @@ export class CommandList {
     if (!record.deleted) this.#putNames.set(`${at} ${record.name}`, true);
     const isPicture = isPut && record.contentType.startsWith("image/");
     const pictures = (known?.pictures ?? 0) + (isPicture ? 1 : 0);
-    const isAdopted = factOf(record, "adopted") && commandKindOf({ what }).type === "deploy";
-    const adopted = (known?.adopted ?? 0) + (isAdopted ? 1 : 0);
+    const adopted = (known?.adopted ?? 0) + (factOf(record, "adopted") ? 1 : 0);
     const replaced = (known?.replaced ?? 0) + (hasReplaced ? 1 : 0);
     this.list[at] = {
       ...origin,

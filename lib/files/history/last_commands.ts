@@ -4,6 +4,7 @@
  */
 import { hash } from "node:crypto";
 import { internalNames } from "../../protocol/internal_files/names.ts";
+import { type CommandKind, commandKindOf } from "../../protocol/records/command_kind.ts";
 import type { Origin } from "../../protocol/records/origin.ts";
 import { isLoopback } from "../../ring/address.ts";
 
@@ -26,28 +27,26 @@ function isSameMachine({ by: a }: Client, { by: b }: Client): boolean {
   return a !== undefined && b !== undefined && (a === b || (isLoopback(a) && isLoopback(b)));
 }
 
-/** The beginnings of such commands, each with its remedy. `$1` is the rest of the command. */
-const remedies: readonly (readonly [RegExp, string])[] = [
-  [/^key add (.*)/s, "To revoke that key, run `ring key remove $1`"],
-  [/^key remove (.*)/s, "To create that key again, with a new password, run `ring key add $1` with its folders"],
-  [/^site --off$/, "To have a site folder again, run `ring site FOLDER/`"],
-  [/^site .*/s, "To turn the site folder off, run `ring site --off`"],
-  [/^mount (.*)/s, "To remove that folder, run `ring unmount $1`"],
-  [/^unmount (.*)/s, "To bring that folder back, run `ring mount $1` with its bucket"],
-  [/^private (.*)/s, "To make it public again, run `ring public $1`"],
-  [/^public (.*)/s, "To make it private again, run `ring private $1`"],
-  [
-    /^(?:forget|secret) .*/s,
-    "To bring a machine back, run `ring invite`, and there `ring join` or `ring server --join`",
-  ],
-];
+/** The remedy for each kind of such commands. */
+const remedies: Partial<Record<CommandKind["type"], (names: string) => string>> = {
+  addKey: (name) => `To revoke that key, run \`ring key remove ${name}\``,
+  removeKey: (name) => `To create that key again, with a new password, run \`ring key add ${name}\` with its folders`,
+  siteOff: () => "To have a site folder again, run `ring site FOLDER/`",
+  site: () => "To turn the site folder off, run `ring site --off`",
+  mount: (folder) => `To remove that folder, run \`ring unmount ${folder}\``,
+  unmount: (folder) => `To bring that folder back, run \`ring mount ${folder}\` with its bucket`,
+  private: (names) => `To make it public again, run \`ring public ${names}\``,
+  public: (names) => `To make it private again, run \`ring private ${names}\``,
+  forget: () => "To bring a machine back, run `ring invite`, and there `ring join` or `ring server --join`",
+};
 
 /** The error for an undo without an ID after such a command. */
-export function lastCommandText(what: string): string {
-  const remedy = remedies.filter(([pattern]) => pattern.test(what)).slice(0, 1).map((rule) => what.replace(...rule));
+export function lastCommandText(origin: Origin): string {
+  const kind = commandKindOf(origin);
+  const remedy = remedies[kind.type]?.("names" in kind ? kind.names : "…");
   return [
-    `The last command is "${what}", which cannot be undone, so nothing was changed`,
-    ...remedy,
+    `The last command is "${origin.what ?? ""}", which cannot be undone, so nothing was changed`,
+    ...remedy === undefined ? [] : [remedy],
     "For an earlier command, run `ring undo ID`: `ring log` shows the IDs",
   ].join(". ");
 }

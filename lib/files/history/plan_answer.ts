@@ -76,7 +76,7 @@ async function isOnlyCopy({ files }: HistorySource, [current, ...older]: readonl
   // Older versions of this program write only the words of the command.
   return same.some((version) => {
     const kind = commandKindOf(originOf(version));
-    return kind.type === "move" && !files.folderOf(kind.names).hasRecords;
+    return kind.type === "move" && !files.folderOf(kind.names ?? kind.from ?? "").hasRecords;
   });
 }
 

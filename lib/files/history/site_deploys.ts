@@ -7,7 +7,7 @@
  * The undo of a deploy counts as a deploy. The restore of a folder blocks earlier undos, but is undone file by file.
  */
 import { isForVisitors } from "../../protocol/internal_files/visited_folder.ts";
-import { commandKindOf, restoredFolderOf, undoneBy } from "../../protocol/records/command_kind.ts";
+import { commandKindOf, undoneBy } from "../../protocol/records/command_kind.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove, toName } from "../../protocol/records/name.ts";
 import { deployDepthIn, deployDepthOf, type Origin, originOf, putByOf } from "../../protocol/records/origin.ts";
@@ -69,8 +69,8 @@ export class SiteDeploys {
 
   /** Whether a later deploy has changed a site. The deploy of an inner folder counts only for files that both wrote. */
   async #hasChanged(later: DatedCommand, { id, folder }: SiteDeploy): Promise<boolean> {
-    const restored = restoredFolderOf(later);
-    const other = restored === undefined ? await this.#findFolder(later) : toName(restored);
+    const kind = commandKindOf(later);
+    const other = kind.type === "restore" ? kind.folder && toName(kind.folder) : await this.#findFolder(later);
     if (other === undefined || !(folder.startsWith(other) || other.startsWith(folder))) return false;
     for await (const writes of this.#log.fileWritesOf(later)) {
       for (const write of writes.filter(({ name }) => toName(name).startsWith(folder))) {

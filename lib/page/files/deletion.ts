@@ -30,7 +30,7 @@ export async function deleteFiles(
 ): Promise<{ text: string; command?: string; gone: string[] } | undefined> {
   const names = found.bundles.flat();
   if (loss !== "" && await confirm(names, loss) === undefined) return undefined;
-  const { id, headers } = beginCommand(`delete ${names[0]}${names.length > 1 ? " …" : ""}`);
+  const { id, headers } = beginCommand(`delete ${names[0]}${names.length > 1 ? " …" : ""}`, { type: "other" });
   const [gone, failures]: [string[], string[]] = [[], []];
   let [deleted, reason] = [0, ""];
   await forEachAtOnce(found.bundles, {

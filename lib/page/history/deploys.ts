@@ -182,7 +182,7 @@ export class Deploys {
    * @param subject of the sentence that reports the success
    */
   async #publish(id: string, subject: string): Promise<void> {
-    const { id: command, headers } = beginCommand(`publish ${id.slice(0, 12)}`);
+    const { id: command, headers } = beginCommand(`publish ${id.slice(0, 12)}`, { type: "deploy" });
     const answer = await call("publish", { id }, { headers });
     this.#actions.onDone(
       "error" in answer ? { text: `Not made live: ${answer.error}` } : {

@@ -4,6 +4,7 @@
  */
 import type { Command, MemberChange, Replies, Share, Sharing } from "../../protocol/http_replies.ts";
 import { bringsBack, commandKindOf } from "../../protocol/records/command_kind.ts";
+import { folderAbove } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
 import { placeOf } from "../files/link_counts.ts";
 import { authorOf } from "./authors.ts";
@@ -205,7 +206,7 @@ export function describeCommands(
     const isMove = moved > 0 && written + tally.deleted === 0;
     const isPurge = kind.type === "purge";
     const text = isMove
-      ? describeMove({ ...command, moved }, kind.type === "move" ? kind.names : "")
+      ? describeMove({ ...command, moved })
       : count === 0
       ? describeFolders(command)
       : count === 1
@@ -240,23 +241,15 @@ function describeDeploy({ folder, label }: Deploy): string {
   return `deployed ${folder || "the site"}${label === undefined ? "" : ` as "${label}"`}`;
 }
 
-/**
- * For example `moved trip/ to 2024/trip/`.
- *
- * @param names the old and the new one as they were typed, with `to` or only a space between them
- */
-function describeMove({ moved, move, names: files }: Command & { moved: number }, names: string): string {
+/** For example `moved trip/ to 2024/trip/`. */
+function describeMove({ moved, move, ...command }: Command & { moved: number }): string {
   const count = countText(moved, "file");
   if (move?.files === moved) {
     return `moved ${moved === 1 ? "" : `${count} from `}${move.from || "/"} to ${move.to || "/"}`;
   }
-  const words = names.split(" ");
-  const splitAt = (index: number) => [words.slice(0, index).join(" "), words.slice(index).join(" ")];
-  const splits = words.slice(1).map((_, index) => splitAt(index + 1));
-  const isNamed = (name: string) => files.some((file) => file === name || file.startsWith(name.replace(/\/?$/, "/")));
-  const [from, to] = splits.find((split) => split.some(isNamed)) ?? [];
-  if (words.includes("to")) return `moved ${names}`;
-  return from === undefined ? `moved ${count}` : `moved ${from} to ${to}`;
+  const kind = commandKindOf(command);
+  if (kind.type !== "move" || kind.to === undefined) return `moved ${count}`;
+  return kind.hasMore ? `moved ${kind.from} … to ${folderAbove(kind.to) || "/"}` : `moved ${kind.from} to ${kind.to}`;
 }
 
 /** For example `made the folder trip/`, for a command that has changed no file. */

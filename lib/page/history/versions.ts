@@ -75,7 +75,7 @@ export async function bringBack(
     }.`;
     if (await ask({ title: "Bring this version back?", text, confirm: "Bring back" }) === undefined) return undefined;
   }
-  const { id, headers } = beginCommand(`restore ${name}`);
+  const { id, headers } = beginCommand(`restore ${name}`, { type: "restore" });
   const answer = await call("restore", query, { headers });
   if ("error" in answer) return { text: `Not brought back: ${answer.error}` };
   const passwords = answer.json.otherPasswords ? ". Its older passwords work again" : "";

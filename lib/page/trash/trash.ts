@@ -188,7 +188,7 @@ class TrashDialog {
     const warning = "Their older versions go, too. This cannot be undone. Files that are not deleted stay.";
     const text = await withEndingDeploys(warning, query);
     if (await ask({ title, text, confirm: "Delete for good" }) === undefined) return "";
-    const { headers } = beginCommand(`purge ${name || "/"} --deleted`);
+    const { headers } = beginCommand(`purge ${name || "/"} --deleted`, { type: "purge" });
     let [count, error] = [0, ""];
     for (let after: string | undefined = ""; after !== undefined;) {
       this.#state.textContent = `${countText(count, "file")} deleted for good…`;

@@ -144,7 +144,7 @@ export class Uploads {
     if (this.#ring.status === undefined) await loading;
     if (this.#total.left === 0) {
       this.#total = new UploadTotal();
-      this.#command = beginCommand(`put ${first.name}${chosen.length > 1 ? " …" : ""}`);
+      this.#command = beginCommand(`put ${first.name}${chosen.length > 1 ? " …" : ""}`, { type: "put" });
       [this.#names, this.#notes, this.#numbered] = [new Map(), new Set(), []];
       this.#route.web = home;
     }
@@ -203,7 +203,7 @@ export class Uploads {
 
   /** Deletes files that this page has added for a guest. */
   async takeBack(names: readonly string[]): Promise<void> {
-    const { headers } = beginCommand(`delete ${names[0]}`);
+    const { headers } = beginCommand(`delete ${names[0]}`, { type: "other" });
     let text = "";
     for (const name of names) {
       const own = this.#receipts.get(name);
@@ -518,7 +518,7 @@ async function freeSpace(
   const warning = `This frees at least ${sizeText(bytes)}, and cannot be undone. Current files stay.`;
   const text = await withEndingDeploys(warning, query);
   if (await ask({ title, text, confirm: "Delete for good" }) === undefined) return undefined;
-  const { headers } = beginCommand(`purge ${place} ${areDeleted ? "--deleted" : "--older"}`);
+  const { headers } = beginCommand(`purge ${place} ${areDeleted ? "--deleted" : "--older"}`, { type: "purge" });
   for (let after: string | undefined = ""; after !== undefined;) {
     const answer: Answer<"empty"> = await call("empty", { ...query, after }, { headers });
     if ("error" in answer) return answer;

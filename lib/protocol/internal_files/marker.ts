@@ -24,8 +24,8 @@ export function isMarker(name: string): boolean {
  */
 export function setsPermission(marker: Pick<FileRecord, "deleted" | "more">): boolean {
   if (marker.deleted || factOf(marker, "acl") === undefined) return false;
-  const { aclFrom, was, what } = factsOf(marker);
-  return aclFrom === undefined && was === undefined && !["move", "undo"].includes(commandKindOf({ what }).type);
+  const { aclFrom, was, ...origin } = factsOf(marker);
+  return aclFrom === undefined && was === undefined && !["move", "undo"].includes(commandKindOf(origin).type);
 }
 
 /** The line of a change that asks to make a folder private, or public. */

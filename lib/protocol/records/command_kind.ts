@@ -1,71 +1,57 @@
 /**
- * Reads the text of a command in the log (`Origin.what`). Stored records have only this text, so its first word is a
- * format. Clients choose the text: it must never decide who may read a file.
+ * The kind of a command. Its client states it beside the text for the log, and each of its records stores both.
+ *
+ * Clients choose the kind: it must never decide who may read a file.
  */
-import { isCommandId } from "./command_id.ts";
+import { kindInText, namesConflict } from "./command_text.ts";
+import type { CommandKind } from "./facts.ts";
+import { isLongerThan } from "./name.ts";
 
-/** The kind of a command. `names` is the text after the verb; that of a move begins with the old name. */
-export type CommandKind = { readonly type: "undo"; readonly id: string } | {
-  readonly type: "move" | "private" | "public";
-  readonly names: string;
-} | { readonly type: "put" | "deploy" | "mirror" | "restore" | "restoreBackup" | "purge" | "other" };
+export type { CommandKind };
 
-/** Finds the kind of a command. A text of one word names a program, even if that is called `sync`. */
-export function commandKindOf({ what = "" }: { readonly what?: string | undefined }): CommandKind {
-  const verb = what.slice(0, Math.max(0, what.indexOf(" ")));
-  const rest = what.slice(verb.length + 1);
-  switch (verb) {
-    case "undo":
-      return isCommandId(rest) ? { type: verb, id: rest } : { type: "other" };
-    case "move":
-    case "rename":
-      return { type: "move", names: rest };
-    case "private":
-    case "public":
-      return { type: verb, names: rest };
-    case "sync":
-    case "publish":
-      return { type: "deploy" };
-    case "restored":
-      return { type: "restoreBackup" };
-    case "put":
-    case "mirror":
-    case "restore":
-    case "purge":
-      return { type: verb };
-    default:
-      return { type: "other" };
-  }
+/** The kind and the text of a command, as far as they are known. */
+export interface Described {
+  readonly kind?: CommandKind | undefined;
+  readonly what?: string | undefined;
 }
 
-/** Whether a person has given a command. A text of one word names a program. */
-export function isTyped({ what = "" }: { readonly what?: string | undefined }): boolean {
-  return what.includes(" ");
+/** The most bytes of a kind as JSON. */
+const kindBytesMax = 640;
+
+/** The kind of a command. Stored records and clients of 2.0.0 have only its text. */
+export function commandKindOf(command: Described & { readonly names?: readonly string[] }): CommandKind {
+  return command.kind ?? (command.what === undefined ? { type: "other" } : kindInText(command.what, command.names));
+}
+
+/** A kind without the names of files and folders. */
+export function kindWithoutNames(kind: CommandKind): CommandKind {
+  return kind.type === "undo" ? kind : { type: kind.type };
+}
+
+/** A kind that fits into a record and into a header of HTTP. */
+export function shortenKind(kind: CommandKind): CommandKind {
+  if (!isLongerThan(JSON.stringify(kind), kindBytesMax)) return kind;
+  return kind.type === "mirror" ? { type: "mirror", hasMore: true } : kindWithoutNames(kind);
+}
+
+/** Whether a person has given a command. The writes of the library have no text. */
+export function isTyped(command: Described): boolean {
+  return command.what !== undefined && commandKindOf(command).type !== "program";
 }
 
 /** The ID of the command that an undo has taken back; `undefined` for all other commands. */
-export function undoneBy(origin: { readonly what?: string | undefined }): string | undefined {
-  const kind = commandKindOf(origin);
+export function undoneBy(command: Described): string | undefined {
+  const kind = commandKindOf(command);
   return kind.type === "undo" ? kind.id : undefined;
 }
 
-/** The folder that a command has restored to an earlier time: empty for all files. `undefined` for other commands. */
-export function restoredFolderOf({ what = "" }: { readonly what?: string | undefined }): string | undefined {
-  const [, folder] = /^restore (.*\/) as of /s.exec(what) ?? [];
-  return folder === "/" ? "" : folder;
-}
-
 /** Whether a command brings files back: an undo, or a restore from versions, the trash or a backup. */
-export function bringsBack(origin: { readonly what?: string | undefined }): boolean {
-  return ["undo", "restore", "restoreBackup"].includes(commandKindOf(origin).type);
+export function bringsBack(command: Described): boolean {
+  return ["undo", "restore", "restoreBackup"].includes(commandKindOf(command).type);
 }
 
-/** In the text of a mirror, this precedes the names of the files whose change has won over another one. */
-export const conflictText = ": conflict in ";
-
-/** Whether a command in the log has won a conflict in this file. A shortened list of names may have had it. */
-export function hasWonConflict(what: string, name: string): boolean {
-  if (!what.includes(conflictText)) return false;
-  const names = what.slice(what.indexOf(conflictText) + conflictText.length);
-  return `, ${names}, `.includes(`, ${name}, `) || names.endsWith("…");
+/** Whether the command of a mirror has won a conflict in this file, or may have. */
+export function hasWonConflict({ kind, what = "" }: Described, name: string): boolean {
+  if (kind === undefined) return namesConflict(what, name);
+  return kind.type === "mirror" && (kind.hasMore ?? kind.conflicts?.includes(name) ?? false);
 }

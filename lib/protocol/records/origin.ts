@@ -6,13 +6,14 @@
  */
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { type FileRecord, stagingFolder } from "../../ring/file_record.ts";
-import { commandKindOf } from "./command_kind.ts";
-import { factOf, type Facts, factsOf, withFacts } from "./facts.ts";
+import { optional } from "../field.ts";
+import { commandKindOf, type Described } from "./command_kind.ts";
+import { copyFacts, factOf, type Facts, factsOf, withFacts } from "./facts.ts";
 import { isFromGuest } from "./guest_files.ts";
 import { foldersOf, isLongerThan } from "./name.ts";
 
 /** The origin of a write, as far as it is known. */
-export type Origin = Pick<Facts, "by" | "computer" | "login" | "command" | "what">;
+export type Origin = Pick<Facts, "by" | "computer" | "login" | "command"> & Described;
 
 /** The most bytes in {@linkcode Origin.what}: with it `more` is short enough, even if each character is escaped. */
 export const whatBytesMax = 512;
@@ -35,16 +36,23 @@ const knownOrigins = new BoundedMap<string, Origin>(64);
 export function originOf({ more }: Pick<FileRecord, "more">): Origin {
   const known = knownOrigins.get(more ?? "");
   if (known !== undefined) return known;
-  const { by, computer, login, command, what } = factsOf({ more });
+  const { by, computer, login, command, what, kind } = factsOf({ more });
   const origin = {
     ...(by !== undefined && { by }),
     ...(computer !== undefined && { computer }),
     ...(login !== undefined && { login }),
     ...(command !== undefined && { command }),
     ...(what !== undefined && { what }),
+    ...(kind !== undefined && { kind }),
   };
   knownOrigins.set(more ?? "", origin);
   return origin;
+}
+
+/** The origin as JSON for users has it. */
+export function originJson(record: Pick<FileRecord, "more">): Omit<Origin, "command" | "kind"> & { id?: string } {
+  const { command: id, kind: _, ...origin } = originOf(record);
+  return { ...optional("id", id), ...origin };
 }
 
 /**
@@ -69,44 +77,24 @@ export function deployDepthOf(record: Pick<FileRecord, "more" | "deleted">): num
   return facts.deployDepth ?? deployDepthIn(facts);
 }
 
-/** The depth of the folder that the text of a `ring sync` names; `undefined` for other texts. */
-export function deployDepthIn({ what = "" }: Pick<Origin, "what">): number | undefined {
-  if (!what.startsWith("sync ") || what.endsWith("…")) return undefined;
-  const [, ...folder] = what.split(" --to ");
-  return foldersOf(folder.join("")).length;
+/** The depth of the folder that a `ring sync` names; `undefined` for other commands. */
+export function deployDepthIn(command: Described): number | undefined {
+  const kind = commandKindOf(command);
+  return kind.type === "deploy" && kind.folder !== undefined ? foldersOf(kind.folder).length : undefined;
 }
 
 /**
  * Whether a mirror has made a command. `putBy` cannot tell: it stays when others edit the file, and deletions lack it.
  */
-export function isMirrorCommand(origin: Pick<Origin, "what">): boolean {
+export function isMirrorCommand(origin: Described): boolean {
   return commandKindOf(origin).type === "mirror";
 }
 
 /** The facts in a record that stay with the file when it is written again; `undefined` if there are none. */
 export function factsWithoutOrigin(record: Pick<FileRecord, "more">): string | undefined {
-  const none = {
-    by: undefined,
-    computer: undefined,
-    login: undefined,
-    command: undefined,
-    what: undefined,
-    from: undefined,
-    since: undefined,
-    staysPrivate: undefined,
-    was: undefined,
-    guarded: undefined,
-    writtenAt: undefined,
-    restores: undefined,
-    moved: undefined,
-    adopted: undefined,
-    uncovers: undefined,
-    passwordFrom: undefined,
-    series: undefined,
-    after: undefined,
-  };
+  const copied = copyFacts(record.more, ["file"]);
   // A stored record may have this fact only in its origin, which ends here.
-  const facts = withFacts(record.more, { ...none, ...(putByOf(record) === "mirror" && { putBy: "mirror" }) });
+  const facts = putByOf(record) === "mirror" ? withFacts(copied, { putBy: "mirror" }) : copied;
   return facts === "{}" ? undefined : facts;
 }
 

@@ -19,7 +19,7 @@ import {
   readTrue,
   textUpTo,
 } from "../field.ts";
-import { readComputerName } from "../records/facts.ts";
+import { readComputerName, readKind } from "../records/facts.ts";
 import { whatBytesMax } from "../records/origin.ts";
 import { readUnreached } from "../unreached.ts";
 
@@ -83,7 +83,7 @@ const acts = {
   access: objectOf({ skip: readCount }),
   forget: objectOf({ name: textUpTo(nameBytesMax) }),
   /** Notes that the client has run a command that no undo takes back. */
-  done: objectOf({ what: textUpTo(whatBytesMax) }),
+  done: objectOf({ what: textUpTo(whatBytesMax) }, { kind: readKind }),
   /** Makes an invitation. */
   invite: objectOf({ validMs: readCount }),
   /** Makes the address that logs a browser in, relative to the origin of the web UI. */

@@ -24,7 +24,7 @@ import {
   textUpTo,
 } from "../field.ts";
 import { isCommandId, isCommandIdStart } from "../records/command_id.ts";
-import { readComputerName } from "../records/facts.ts";
+import { readComputerName, readKind } from "../records/facts.ts";
 import { whatBytesMax } from "../records/origin.ts";
 import { errorFields } from "./code_fields.ts";
 import { isJsonObject } from "./frame.ts";
@@ -54,6 +54,8 @@ export const inCommand = {
   command: readCommandId,
   /** The command as people write it, such as `sync site/`. */
   what: readWhat,
+  /** Its kind (`lib/protocol/records/command_kind.ts`). */
+  kind: readKind,
   /** The command makes a preview. Its files may evict older previews. */
   forPreview: readTrue,
 };
@@ -136,6 +138,7 @@ const readLogged = objectOf({
   /** The ID of the login, if the client is a browser of the owner. */
   login: readLabel,
   what: readWhat,
+  kind: readKind,
   /** The folder that has all its files, with a slash at its end; absent if only the root has them all. */
   folder: textUpTo(nameBytesMax),
   /** How many of the files that it has put are images; absent if there are none. */

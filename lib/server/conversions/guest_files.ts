@@ -74,7 +74,7 @@ async function mark(
   }
   if (lines.length === 0) return files.length === 0;
   const { refused } = await handleFor(
-    { by, what: "marked as files of a link" },
+    { by, kind: { type: "other" }, what: "marked as files of a link" },
     () => backend.changeFiles(lines, { areKeys: true, isInRing: true }),
   );
   const failure = refused.values().find(({ status }) => status >= 500);

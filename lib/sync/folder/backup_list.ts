@@ -33,8 +33,8 @@ import {
   readTrue,
   textThat,
 } from "../../protocol/field.ts";
-import { withFacts } from "../../protocol/records/facts.ts";
 import { quotePath } from "../../protocol/records/name.ts";
+import { factsWithoutOrigin } from "../../protocol/records/origin.ts";
 import { isJsonObject } from "../../protocol/wire/frame.ts";
 import { ProtocolError } from "../../protocol/wire/protocol_error.ts";
 import { type Stamp, stampAt } from "../../ring/stamp.ts";
@@ -107,8 +107,9 @@ const readLine = objectOf(
   },
 );
 
-function readFacts(value: unknown, at: string): string {
-  if (isJsonObject(value)) return withFacts(JSON.stringify(value), {});
+/** Leaves out the kind of a command, which release 2.0.0 writes into its lists. */
+function readFacts(value: unknown, at: string): string | undefined {
+  if (isJsonObject(value)) return factsWithoutOrigin({ more: JSON.stringify(value) });
   throw new ProtocolError(400, `Cannot read ${at}: it is not an object`);
 }
 

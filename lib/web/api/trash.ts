@@ -10,7 +10,7 @@ import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { earlierNameOfFolder } from "../../protocol/records/move.ts";
 import { nameError } from "../../protocol/records/name.ts";
-import { originOf } from "../../protocol/records/origin.ts";
+import { originJson } from "../../protocol/records/origin.ts";
 import type { DeletedAnswer, DeletedFile, EmptyRequest, PlanAnswer } from "../../protocol/requests.ts";
 import { sizesOfPurged } from "../../protocol/wire/trash_messages.ts";
 import { isStamp, stampAt, stampLast, stampMillis } from "../../ring/stamp.ts";
@@ -56,7 +56,6 @@ async function findEarlierName({ backend, mayUse }: PastFiles, prefix: string): 
 }
 
 function deletedJson({ record: { name, size, sha256, contentType, stamp }, deletion, until, ...place }: DeletedFile) {
-  const { command: id, ...origin } = originOf(deletion);
   const [written, deleted] = [stamp, deletion.stamp].map(stampMillis);
   const dateOf = (time = 0) => new Date(time).toISOString();
   const dates = { written: dateOf(written), deleted: dateOf(deleted), until: dateOf(until), deletion: deletion.stamp };
@@ -68,8 +67,7 @@ function deletedJson({ record: { name, size, sha256, contentType, stamp }, delet
     contentType,
     stamp,
     ...dates,
-    id,
-    ...origin,
+    ...originJson(deletion),
     ...place,
     withFolder,
   };
@@ -87,7 +85,8 @@ export const undelete: Action = (context) =>
       );
       return { type: "PLAN", status: 200, steps: planUndelete(deleted, place).steps, ...(next && { next }) };
     };
-    return carryOut(files, query, { ask, what: `restore ${place || "/"} --deleted`, isFromTrash: true });
+    const what = `restore ${place || "/"} --deleted`;
+    return carryOut(files, query, { ask, what, kind: { type: "restore" }, isFromTrash: true });
   });
 
 /** Names the place whose protected copies take the most space, with the parameters of `empty` that free it. */

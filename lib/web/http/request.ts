@@ -5,7 +5,9 @@ import { Readable } from "node:stream";
 import type { Problem } from "../../files/problem.ts";
 import type { Requester } from "../../files/client_changes.ts";
 import { encodeReference, nameError, toName } from "../../protocol/records/name.ts";
+import { readKind } from "../../protocol/records/facts.ts";
 import { shortenWhat } from "../../protocol/records/origin.ts";
+import { parseFields } from "../../protocol/wire/frame.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { joinText } from "../../runtime/joined_text.ts";
 
@@ -205,15 +207,19 @@ export function programOf(request: Pick<WebRequest, "headers" | "url">): string 
 /**
  * The client that sends a request, and the command that the request belongs to. The ring's page sends the command in
  * `Ring-Command`: an ID (`lib/protocol/records/origin.ts`), a space, and the command as people write it,
- * percent-encoded. Writes of other programs are grouped by the name of the program.
+ * percent-encoded. `Ring-Command-Kind` has its kind as percent-encoded JSON. Writes of other programs are grouped by the
+ * name of the program.
  */
 export function requesterOf(request: Pick<WebRequest, "headers" | "socket" | "url" | "httpVersion">): Requester {
   const [, command, encoded = ""] =
     /^([0-9a-z]{10}) ([\x21-\x7e]+)$/.exec(`${request.headers["ring-command"] ?? ""}`) ?? [];
   const text = command === undefined ? undefined : decode(encoded);
   const client = { by: clientOf(request), ...sharingOf(request) };
-  if (command === undefined || text === undefined) return { ...client, what: programOf(request) };
-  return { ...client, command, what: shortenWhat(text) };
+  if (command === undefined || text === undefined) {
+    return { ...client, kind: { type: "program" }, what: programOf(request) };
+  }
+  const kind = readKind(parseFields(decode(`${request.headers["ring-command-kind"] ?? ""}`)), "Ring-Command-Kind");
+  return { ...client, command, what: shortenWhat(text), kind };
 }
 
 /** The field of a {@linkcode Requester} that says whether other requests use its connection at the same time. */

@@ -131,7 +131,7 @@ testAsOwner("parallel writes of a command report the end of a link once, and so 
   for (const count of [1, 2]) {
     await owner.run("put ~/album");
     await owner.addKey({ name: `link${count}`, read: ["album/"], write: [], isLink: true });
-    context.beginCommand("delete");
+    context.beginCommand("delete", { type: "other" });
     await context.ask((client) => Promise.all(names.map((name) => client.delete(name))));
     assertEquals(context.output.match(/no longer works/g)?.length, count);
   }

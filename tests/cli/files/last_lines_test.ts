@@ -92,7 +92,7 @@ const refusals = {
 for (const [lacking, error] of Object.entries(refusals)) {
   testAsOwner(`a change ends without an error at a server that still fetches ${lacking}`, async (owner) => {
     const context = owner.context();
-    context.beginCommand("delete a.txt");
+    context.beginCommand("delete a.txt", { type: "other" });
     const connect = context.connect.bind(context);
     context.connect = async () => Object.assign(await connect(), { findLost: () => Promise.reject(error) });
     await printLastLines(context, { outcome: { json: {} }, names: ["a.txt"] });

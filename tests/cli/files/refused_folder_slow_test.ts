@@ -60,7 +60,7 @@ testAsOwner("a refused folder goes on where it was when there is room", async (o
 testAsOwner("a command that has lost files without a connection changes nothing", async (owner) => {
   using _ = smallDisk(owner, 150_000);
   const [context, size] = [owner.context(), 100_000];
-  context.beginCommand("put film");
+  context.beginCommand("put film", { type: "put" });
   const { sha256 } = await context.ask((client) => client.put("film", { size, body: randomBytes(size), beside: true }));
   assert(sha256 !== undefined);
   await untilFree(owner, size);

@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { chooseStatus } from "../../../lib/files/access/chosen_fields.ts";
+import { factOf } from "../../../lib/protocol/records/facts.ts";
 import { hasPublicHost } from "../../../lib/runtime/public_hosts.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 
@@ -50,6 +51,8 @@ testWithoutSite("a move shows no private folder to a key or a visitor", async (o
     assert(!text.includes("Documents"), text);
   }
   assertStringIncludes(seen[2] ?? "", "move …");
+  const [moved] = await asKey.ask((client) => Array.fromAsync(client.versions("work/a.txt")));
+  assertEquals(factOf(moved ?? {}, "kind"), { type: "move" });
   assertStringIncludes((await owner.run("versions work/a.txt")).output, "Documents/Divorce/");
 });
 

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { factOf, type Facts, factsOf, withFacts } from "../../../lib/protocol/records/facts.ts";
+import { copyFacts, encodeMore, factOf, type Facts, factsOf, withFacts } from "../../../lib/protocol/records/facts.ts";
 
 const all: Required<Facts> = {
   deployed: [{ depth: 1, from: "01a2b1f70225-0002-4367c8d9c529ea25fdea58b16815ba61", isByName: true }],
@@ -13,6 +13,7 @@ const all: Required<Facts> = {
   by: "::1",
   command: "m3xk2j9a0b",
   what: "S3",
+  kind: { type: "move", from: "a/", to: "b/" },
   from: "films/a.mp4",
   computer: "laptop",
   acl: "public-read",
@@ -65,6 +66,26 @@ Deno.test("each fact is read as it was written, alone and with the others", () =
     assertEquals(factsOf({ more }), { [key]: all[key] });
     assertEquals(factOf({ more }, key), all[key]);
     assertEquals(factOf({ more: withFacts(more, { [key]: undefined }) }, key), undefined);
+  }
+});
+
+Deno.test("a copy has the facts of its scopes, and those of later releases", () => {
+  const more = '{"by":"::1","etag":"a","isContent":true,"later":1,"moved":{"from":"a","to":"b"}}';
+  assertEquals(copyFacts(more, ["file"]), '{"etag":"a","later":1}');
+  assertEquals(copyFacts(more, ["origin", "staging"]), '{"by":"::1","isContent":true}');
+});
+
+Deno.test("a kind that release 2.0.0 has copied to the write of another command is ignored", () => {
+  const more = encodeMore({ command: "m3xk2j9a0a", what: "sync site", kind: { type: "deploy", folder: "" } });
+  assertEquals(factsOf({ more }).kind, { type: "deploy", folder: "" });
+  for (const command of ["m3xk2j9a0b", undefined]) {
+    assertEquals(factsOf({ more: withFacts(more, { command, what: "put a" }) }).kind, undefined);
+  }
+});
+
+Deno.test("an invalid kind, or one of a later release, is ignored", () => {
+  for (const kind of [{ type: "later" }, { type: "undo" }, { type: "move", to: 7 }, { type: "toString" }, "put"]) {
+    assertEquals(factsOf({ more: JSON.stringify({ kind }) }).kind, undefined);
   }
 });
 

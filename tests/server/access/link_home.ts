@@ -2,6 +2,7 @@
 import { assert } from "@std/assert";
 import { RingClient } from "../../../lib/client/client.ts";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
+import type { InCommand } from "../../../lib/protocol/requests.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import type { Store } from "../../../lib/storage/store.ts";
 import { ip, Ring } from "../ring.ts";
@@ -66,8 +67,8 @@ export class Home implements AsyncDisposable {
   }
 
   /** Acts at the ring's port of the first server. */
-  async ask(act: (client: RingClient) => Promise<unknown>): Promise<void> {
-    const options = { secret: this.secret, timeoutMs: 20_000 };
+  async ask(act: (client: RingClient) => Promise<unknown>, command: InCommand = {}): Promise<void> {
+    const options = { secret: this.secret, timeoutMs: 20_000, command };
     const client = await RingClient.connect(this.ring.server().address, options);
     try {
       await act(client);

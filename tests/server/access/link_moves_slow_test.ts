@@ -4,6 +4,7 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { keyFileOf } from "../../../lib/protocol/internal_files/access_key.ts";
 import { decodeLinkNote, linkNoteOf } from "../../../lib/protocol/internal_files/link_note.ts";
+import type { CommandKind } from "../../../lib/protocol/records/command_kind.ts";
 import { readText } from "../../../lib/sync/ring_files.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { Home } from "./link_home.ts";
@@ -85,6 +86,46 @@ testWithNet("a link does not follow a copy, single files, or a change that bring
   };
   await home.ask((client) => client.change([...move("b/1", "copy/new/1"), ...move("tax", "copy/new/tax")]));
   assertEquals(await home.placeOf(other), undefined);
+});
+
+testWithNet("a link follows a stated move only as far as the lines of the change confirm it", async () => {
+  const move = (from: string, to: string): CommandKind => ({ type: "move", from, to });
+  // The old and the new name of each file, the stated kind, and where the link to a/ leads afterwards.
+  const cases: readonly [string, CommandKind | undefined, string | undefined][] = [
+    ["a/1 b/1", undefined, "b/"],
+    ["a/1 b/1", move("a/", "c/"), "b/"],
+    ["a/1 b/1", move("a/", "tax/"), "b/"],
+    ["a/1 b1", move("a/", "b"), undefined],
+    ["a/1 b/2", move("a/", "b/"), undefined],
+    ["twin/1 b/1", move("a/", "b/"), "a/"],
+    // Only a statement tells equal folders apart: a mirror may have paired their files in any way.
+    ["a/1 b/1, twin/1 c/1", undefined, undefined],
+    ["a/1 b/1, twin/1 c/1", move("a/", "b/"), "b/"],
+  ];
+  for (const [pairs, kind, expected] of cases) {
+    await using home = await Home.start([]);
+    for (const name of ["a/1", "twin/1", "tax/1"]) await home.do(`PUT ${name}`, { body: "same" });
+    await home.do("POST _ring/access?folder=twin/&acl=private");
+    const guest = await home.share("folder=a/&kind=read&private");
+    const { sha256 = "", size = 0 } = home.stores[0]?.look("a/1") ?? {};
+    const lines = pairs.split(", ").map((pair) => pair.split(" ")).flatMap(([from = "", name = ""]) => [
+      { name, sha256, size, contentType: "text/plain" },
+      { name: from, moved: true, more: '{"removes":1}' } as const,
+    ]);
+    await home.ask((client) => client.change(lines), { command: "m3xk2j9a0b", what: "move a/ b/", kind });
+    assertEquals(await home.placeOf(guest), expected, JSON.stringify([pairs, kind]));
+  }
+});
+
+testWithNet("the log has the kind that the page states, and ignores an invalid one", async () => {
+  await using home = await Home.start(["a/1"]);
+  const kind = { type: "move", from: "a/", to: "ä/" };
+  await home.do("MOVE a/ %C3%A4/", { "ring-command-kind": encodeURIComponent(JSON.stringify(kind)) });
+  await home.do("PUT b", { "ring-command-kind": "%7B%ff" });
+  await home.do("PUT c", { "ring-command": "" });
+  const { commands } = await home.json("GET _ring/log.json");
+  const kinds = commands.map((command: { kind?: CommandKind }) => command.kind);
+  assertEquals(kinds.slice(0, 3), [{ type: "program" }, undefined, kind]);
 });
 
 testWithNet("an undo takes a link back although a guest has added a file, and never after End", async () => {

@@ -1,5 +1,6 @@
 /** A deploy deletes no private life, and says who can read what where that could surprise. */
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
+import { kindInText } from "../../../lib/protocol/records/command_text.ts";
 import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { setAcl } from "../../../lib/cli/access/private.ts";
 import { withFacts } from "../../../lib/protocol/records/facts.ts";
@@ -11,7 +12,7 @@ const password = "/club/*\n  Basic-Auth: ada:wonder\n";
 /** Uploads a file as a program that names its command `what`, and stores no facts. */
 async function putAs(owner: Owner, name: string, what: string): Promise<void> {
   const body = new TextEncoder().encode(what);
-  await owner.context().another(what).ask((client) => client.put(name, { size: body.length, body }));
+  await owner.context().another(what, kindInText(what)).ask((client) => client.put(name, { size: body.length, body }));
 }
 
 async function putWith(owner: Owner, name: string, login: string): Promise<void> {

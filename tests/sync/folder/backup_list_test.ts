@@ -42,6 +42,11 @@ testInDirectory("the list of a backup is read after an editor of Windows has sav
   assertEquals(await readBackupList(folder), files);
 });
 
+testInDirectory("the kind of a command in a list of release 2.0.0 is no fact of the file", async (folder) => {
+  await writeBackupList(folder, [{ ...file, more: '{"kind":{"type":"put","of":"m3xk2j9a0b"}}' }]);
+  assertEquals(await readBackupList(folder), [file]);
+});
+
 testInDirectory("a list with 3,000 files is written and read in parts", async (folder) => {
   const many = Array.from({ length: 3000 }, (_, index) => ({ ...file, name: `ü${index}` }));
   await writeBackupList(folder, many);

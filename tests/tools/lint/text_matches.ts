@@ -49,6 +49,13 @@ const texts: readonly PeopleText[] = [
       "lib/teaching/lab/run.ts",
     ],
   },
+  {
+    // The text of a command in the log.
+    names: ["what"],
+    instead: "the kind of its command",
+    // Stored records, and the clients of 2.0.0.
+    exempt: ["lib/protocol/records/command_text.ts"],
+  },
 ];
 
 /** Methods of a string that search it. */

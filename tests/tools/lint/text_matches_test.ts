@@ -23,6 +23,12 @@ Deno.test("no-text-match refuses a match on the text of an error", () => {
   for (const source of refused) assertEquals(countFaults(source), 1, source);
 });
 
+Deno.test("no-text-match lets only one file read the text of the log", () => {
+  for (const source of ['origin.what.split(" --to ");', "/^deploy /.test(what);"]) {
+    assertEquals([countFaults(source), countFaults(source, "lib/protocol/records/command_text.ts")], [1, 0], source);
+  }
+});
+
 Deno.test("no-text-match allows codes, tags and other texts", () => {
   const allowed = [
     'error.code === "noSpace";',

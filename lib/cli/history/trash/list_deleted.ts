@@ -1,7 +1,7 @@
 /** `ring list --deleted`: lists the files that can come back (`lib/files/trash/trash.ts`). */
 import { optional } from "../../../protocol/field.ts";
 import { placeOf } from "../../../protocol/internal_files/names.ts";
-import { originOf } from "../../../protocol/records/origin.ts";
+import { originJson, originOf } from "../../../protocol/records/origin.ts";
 import type { DeletedFile } from "../../../protocol/requests.ts";
 import { stampMillis } from "../../../ring/stamp.ts";
 import { countText, sizeText } from "../../../runtime/counts.ts";
@@ -58,10 +58,9 @@ export async function listDeleted(
 export function deletedJson(
   { record: { name, size, sha256, contentType, stamp }, deletion, until }: DeletedFile,
 ): JsonFields {
-  const { command: id, ...origin } = originOf(deletion);
   const [written, deleted] = [stamp, deletion.stamp].map((stamp) => new Date(stampMillis(stamp)));
   const times = { written, deleted, until: new Date(until) };
-  return { name: placeOf(name) ?? name, size, sha256, contentType, stamp, ...times, id, ...origin };
+  return { name: placeOf(name) ?? name, size, sha256, contentType, stamp, ...times, ...originJson(deletion) };
 }
 
 function describe({ record, deletion, until }: DeletedFile): readonly string[] {

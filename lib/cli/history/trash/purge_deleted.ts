@@ -16,7 +16,7 @@ import { findPlace, readTrash } from "./read_trash.ts";
 
 /** Purges a deleted file. Asks before it purges those of a folder, or several of one name. */
 export async function purgeDeleted(context: CommandContext, { name, yes, dryRun }: PurgeOptions): Promise<Outcome> {
-  context.beginCommand(`purge ${name} --deleted`);
+  context.beginCommand(`purge ${name} --deleted`, { type: "purge" });
   const prefix = await context.askPast((client) => findPlace(client, name));
   const isFolder = prefix === "" || prefix.endsWith("/");
   const place = { prefix, ...(!isFolder && { byName: true } as const) };
@@ -32,7 +32,7 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
       confirmDeletion(`${countDeleted(count)}${namesText(names)} with all older versions, permanently`, "purged");
     }
     result = await emptyAll(context, { ...place, upTo, totalFiles: result.purged.length });
-    await noteLastCommand(context, `purge ${name} --deleted`);
+    await noteLastCommand(context, `purge ${name} --deleted`, { type: "purge" });
   }
   const { purged, skipped } = result;
   for (const { name, size, isEarlier, otherSizes } of purged) {
@@ -61,7 +61,7 @@ export async function purgeDeleted(context: CommandContext, { name, yes, dryRun 
 
 /** Purges the older versions of a file, or of all files in a folder. */
 export async function purgeOlder(context: CommandContext, { name, yes, dryRun }: PurgeOptions): Promise<Outcome> {
-  context.beginCommand(`purge ${name} --older`);
+  context.beginCommand(`purge ${name} --older`, { type: "purge" });
   const isFolder = isFolderName(name) || await context.ask((client) => hasFiles(client, `${name}/`));
   const prefix = name === "/" ? "" : isFolder ? name.replace(/\/?$/, "/") : name;
   const describe = (purged: readonly PurgedName[]) => {
@@ -81,7 +81,7 @@ export async function purgeOlder(context: CommandContext, { name, yes, dryRun }:
       );
     }
     result = await emptyAll(context, { prefix, older: true, upTo, totalFiles: result.purged.length });
-    await noteLastCommand(context, `purge ${name} --older`);
+    await noteLastCommand(context, `purge ${name} --older`, { type: "purge" });
   }
   const { purged, skipped } = result;
   for (const file of purged) context.print(`${dryRun ? "would purge" : "purged"} ${describe([file])} of ${file.name}`);

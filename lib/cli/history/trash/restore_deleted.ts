@@ -69,7 +69,7 @@ export async function restoreDeleted(
     if (refusal !== undefined) confirmPublic(`${refusal}. Any other files come back, also into public folders`);
     else if (shown.count > 0) confirmPublic(`Everybody could then read ${filesText(shown)}`);
   }
-  context.beginCommand(`restore ${prefix || "/"} --deleted`);
+  context.beginCommand(`restore ${prefix || "/"} --deleted`, { type: "restore" });
   using _ = steps.length > pageRecordsMax ? showUndoEstimate(context, planMs, "restore") : undefined;
   return await carryOut(context, { steps, json, status, mode, opensNew: true, yes });
 }

@@ -72,7 +72,7 @@ certificate in $${authorityVariable}.
   async run(context, wanted) {
     if (wanted === undefined) return { json: await listMounts(context) };
     await mount(context, wanted);
-    await noteLastCommand(context, `mount ${wanted.folder}`);
+    await noteLastCommand(context, `mount ${wanted.folder}`, { type: "mount", names: wanted.folder });
     return { json: { folder: wanted.folder, bucket: formatBucketLocation(wanted.location) } };
   },
 };
@@ -89,7 +89,7 @@ export const unmountCommand: Command<string> = {
     if (await context.ask((client) => unlessMissing(client.delete(mountFileOf(folder)))) === undefined) {
       throw new RingError("notFound", `${folder} is not mounted; \`ring mount\` shows the folders that are`);
     }
-    await noteLastCommand(context, `unmount ${folder}`);
+    await noteLastCommand(context, `unmount ${folder}`, { type: "unmount", names: folder });
     context.print(`unmounted ${folder}: its files stay in the bucket`);
     return { json: { folder } };
   },

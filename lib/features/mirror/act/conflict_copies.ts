@@ -282,7 +282,7 @@ export async function resolveClash(
     const copy = await copies.keepRemote(above, record);
     ring.noteOwnChange();
     const deletion = { type: "delete", name: record.name, replaces: record.stamp, mirrored: {} } as const;
-    await sendAll(remote.another(`mirror ${path}`), [deletion], { mode: "alone", report });
+    await sendAll(remote.another(`mirror ${path}`, { type: "mirror" }), [deletion], { mode: "alone", report });
     await ring.refresh([above]);
     tell(above, copy);
     return true;

@@ -3,8 +3,9 @@ import pLimit from "p-limit";
 import { existsSync } from "node:fs";
 import { unlessKind } from "../../../client/ring_error.ts";
 import { piecedBytesMin } from "../../../protocol/pieces.ts";
-import { conflictText, hasWonConflict } from "../../../protocol/records/command_kind.ts";
+import { hasWonConflict } from "../../../protocol/records/command_kind.ts";
 import { foldersAbove, foldersOf, parentOf, toName } from "../../../protocol/records/name.ts";
+import { conflictText } from "../../../protocol/records/command_text.ts";
 import { originOf } from "../../../protocol/records/origin.ts";
 import { filesOfDatabase } from "../../../file_kinds/sqlite_files.ts";
 import { type FileRecord, inlineBytesMax } from "../../../ring/file_record.ts";
@@ -460,11 +461,11 @@ export class FolderChanges {
     const file = { sha256: record.sha256, facts, isExecutable: isExecutable(record), closedInode, isOwn: false };
     this.#books.noteReceived(step, file);
     report.printFile(gotText(step));
-    const { what = "" } = wasOwn && !keep ? originOf(record) : {};
+    const origin = wasOwn && !keep ? originOf(record) : {};
     if (step.isExecutable !== undefined || hasUnsentChmod) this.#books.planAgain(name);
     // The winner may mirror another folder of the ring, and uses its own names.
     const names = ["", ...foldersAbove(record.name)].map((folder) => toName(record.name.slice(folder.length)));
-    if (names.some((name) => hasWonConflict(what, name))) {
+    if (names.some((name) => hasWonConflict(origin, name))) {
       // The mirror of the winner has made the copy.
       this.#reportConflict(step, `ring versions ${record.name}`);
     }
@@ -487,7 +488,7 @@ export class FolderChanges {
     });
     // The ring has the winner under its old name, which may have more readers.
     if (step.follows !== undefined) return this.#reportConflict(step, copy);
-    const command = remote.another(`mirror ${path}${conflictText}${name}`);
+    const command = remote.another(`mirror ${path}${conflictText}${name}`, { type: "mirror", conflicts: [name] });
     const upload = { ...uploadOf(name, { tree, ring, content: here }), before: record.stamp };
     // With a key that may only read, the copy has to do.
     await unlessKind(["forbidden"], sendAll(command, [upload], { mode: "alone", report }));
@@ -532,9 +533,9 @@ export class FolderChanges {
     const { size } = Deno.statSync(kept.path);
     const upload = { type: "upload", name: winner.name, path: kept.path, size, before: winner.stamp } as const;
     const run = () =>
-      sendAll(remote.another(`mirror ${folder}`), [upload], { mode: "alone", report }).catch((error) =>
-        notes.reportFailure(name, error)
-      );
+      sendAll(remote.another(`mirror ${folder}`, { type: "mirror" }), [upload], { mode: "alone", report }).catch((
+        error,
+      ) => notes.reportFailure(name, error));
     this.#transfers.add([{ to: "ring", steps: [], bytes: size, run }]);
   }
 

@@ -98,7 +98,7 @@ export class MissingUploads {
   /** Uploads files. Returns whether the ring had space for all of them. */
   async #send(files: readonly HeldFile[]): Promise<boolean> {
     const { path, report, notes } = this.#parts;
-    const remote = this.#parts.remote.another(`mirror ${path}`);
+    const remote = this.#parts.remote.another(`mirror ${path}`, { type: "mirror" });
     using _ = remote.keepConnection();
     const unsent = new Map<Step, HeldFile>(
       files.map((file) => [uploadOf(file.name, { ...this.#parts, content: file.content }), file]),

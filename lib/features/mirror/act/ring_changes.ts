@@ -8,7 +8,7 @@ import { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
 import { ChangedError, RingError } from "../../../client/ring_error.ts";
 import { optional } from "../../../protocol/field.ts";
-import { conflictText } from "../../../protocol/records/command_kind.ts";
+import { conflictText } from "../../../protocol/records/command_text.ts";
 import { isFromGuest } from "../../../protocol/records/guest_files.ts";
 import { foldersOf, isHeadersFile, namesText, parentOf, toName } from "../../../protocol/records/name.ts";
 import { databaseOf, filesOfDatabase, isLog } from "../../../file_kinds/sqlite_files.ts";
@@ -124,15 +124,16 @@ export class RingChanges {
 
   #commandFor(steps: readonly RingStep[], contents: Contents): Command {
     const { remote, path } = this.#parts;
-    const conflicts = steps.filter((step) => step.type === "put" && step.loser !== undefined);
-    const names = conflicts.map(({ name }) => name).join(", ");
+    const conflicts = steps.filter((step) => step.type === "put" && step.loser !== undefined).map(({ name }) => name);
+    const names = conflicts.join(", ");
     const addedCount =
       steps.filter((step) => step.type === "put" && step.replaces === "" && step.from === undefined).length;
     const replacing = steps.filter((step) => step.type === "put").filter((step) => isWorthUndo(step));
     const what = `mirror ${path}${names && conflictText}${names}`;
+    const kind = { type: "mirror", ...(conflicts.length > 0 && { conflicts }) } as const;
     const [carrier, ...others] = new Set(steps.map(({ name }) => this.#books.of(name).carriedBy));
     return {
-      remote: carrier && others.length + conflicts.length === 0 ? carrier : remote.another(what),
+      remote: carrier && others.length + conflicts.length === 0 ? carrier : remote.another(what, kind),
       contents,
       addedCount,
       replacing,

@@ -309,7 +309,7 @@ async function changeEach(
   act: (client: RingClient, name: string) => Promise<void>,
 ): Promise<void> {
   ring.noteOwnChange();
-  await Array.fromAsync(remote.another(`mirror ${path}`).each(names, { act }));
+  await Array.fromAsync(remote.another(`mirror ${path}`, { type: "mirror" }).each(names, { act }));
 }
 
 /** Whether a request has failed for another reason than a server that is away. */

@@ -56,7 +56,7 @@ export async function closeLost(parts: MirrorParts): Promise<void> {
   ];
   for (const open of await remote.ask((client) => findPublic(client, closed))) {
     const name = open || "/";
-    const command = remote.another(`private ${name}`);
+    const command = remote.another(`private ${name}`, { type: "private", names: name });
     const { steps, change: { status } } = await command.ask((client) => planAccess(client, [name], "private"));
     ring.noteOwnChange();
     await sendAll(command, steps, { mode: "whole", report, status });

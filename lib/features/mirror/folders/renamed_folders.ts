@@ -268,7 +268,7 @@ export function assertPlaceExists({ path, place, tree, ring, state, selection, h
   const endsPlace = (record: FileRecord) => {
     if (!record.deleted) return false;
     const { type } = commandKindOf(originOf(record));
-    if (!["move", "mirror", "other"].includes(type)) return false;
+    if (!["move", "mirror", "site", "siteOff", "program", "other"].includes(type)) return false;
     const effect = effectOf(record, { place: prefix });
     return effect === "ends" || (effect === "endsIfLast" && type !== "mirror" && areAllGone());
   };

@@ -147,7 +147,7 @@ export async function settleReplaced(parts: MirrorParts): Promise<void> {
 async function endLinks(folders: ReadonlySet<string>, parts: MirrorParts): Promise<void> {
   const { remote, ring, path, notes, folder: { replaced } } = parts;
   if (folders.size === 0) return;
-  const command = remote.another(`mirror ${path}`);
+  const command = remote.another(`mirror ${path}`, { type: "mirror" });
   using _ = command.keepConnection();
   for (const name of folders) {
     if (await command.ask((client) => client.endLinks(ring.nameInRing(name)))) continue;

@@ -129,7 +129,10 @@ export async function preparePlace(
   await confirm?.(place);
   // In the site's folder, only this marker tells a deploy where the folder of a mirror begins.
   const needsMarker = isNew || (before === undefined && isInSite(prefix, status));
-  await context.another(isPrivate ? `private ${prefix}` : `mirror ${folder}`).ask(async (client) => {
+  const command = isPrivate
+    ? context.another(`private ${prefix}`, { type: "private", names: prefix })
+    : context.another(`mirror ${folder}`, { type: "mirror" });
+  await command.ask(async (client) => {
     if (isPrivate) {
       assertHasSecret(client);
       // The user has mirrored these public files, and now asks to make them private.

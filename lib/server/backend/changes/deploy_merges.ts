@@ -105,7 +105,8 @@ export class DeployMerges implements Job {
     const steps = await planMerge(backend, { target, deploys });
     if (heads.length === 1 && !("status" in steps) && steps.length === 0) return void this.#ended.add(key);
     const deploy = { folder: target.folder, since, shows: live.stamp, parents: heads.map(({ stamp }) => stamp) };
-    const origin = { by: "ring", command: commandId(Date.now()), what: `publish ${live.id}`, isMerge: true } as const;
+    const described = { kind: { type: "deploy" }, what: `publish ${live.id}` } as const;
+    const origin = { by: "ring", command: commandId(Date.now()), ...described, isMerge: true } as const;
     const { status, error = "" } = "status" in steps
       ? steps
       : await handleFor(origin, () => this.#changes.deployPlanned(steps.map(lineOfStep), deploy));

@@ -82,7 +82,7 @@ testWithoutSite("more empty folders than fit into a page all come back", async (
     size: 0,
     contentType: "",
   }));
-  await owner.context().another("make folders").ask((client) => client.change(lines));
+  await owner.context().another("make folders", { type: "other" }).ask((client) => client.change(lines));
   const at = await put(owner, { "d/5.txt": "a", "d/z.txt": "z" });
   for (const way of ["--deleted", `--at ${at}`]) {
     await owner.send({ method: "DELETE", target: "/d/" });

@@ -11,7 +11,9 @@ export async function put(owner: Owner, texts: Readonly<Record<string, string>>)
   let time = 0;
   for (const [name, text] of Object.entries(texts)) {
     const body = new TextEncoder().encode(text);
-    await owner.context().another(`put ${name}`).ask((client) => client.put(name, { size: body.length, body }));
+    await owner.context().another(`put ${name}`, { type: "put" }).ask((client) =>
+      client.put(name, { size: body.length, body })
+    );
     time = Date.now();
     await eventually(() => Date.now() > time + 10);
   }

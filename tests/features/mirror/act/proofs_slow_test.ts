@@ -95,7 +95,9 @@ testWithoutSite("files whose versions have ended are set aside, and become no co
   for (let count = 0; await isKept("a/deleted.txt") || await isKept("a/sub/changed.txt"); count++) {
     assert(count < 90);
     const body = new Uint8Array(1000).fill(count);
-    await owner.context().another("put").ask((client) => client.put(`x${count}`, { size: 1000, body }));
+    await owner.context().another("put", { type: "put" }).ask((client) =>
+      client.put(`x${count}`, { size: 1000, body })
+    );
   }
   const output = await owner.mirrorOnce("~/a");
   assertEquals(output.match(/.*for 30 days/g)?.length, 1, output);

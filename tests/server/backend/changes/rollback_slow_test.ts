@@ -129,7 +129,7 @@ testAsOwner("files that were opened as the manual allows stay open", async (owne
 /** Deploys one start page without a folder, which takes less time. Returns the ID. */
 async function deployPage(owner: Owner, text: string): Promise<string> {
   const [context, body] = [owner.context(), new TextEncoder().encode(text)];
-  context.beginCommand("sync site/ --to www/");
+  context.beginCommand("sync site/ --to www/", { type: "deploy", folder: "www/" });
   const name = "www/index.html";
   await context.ask(async (client) => {
     const { sha256 = "" } = await client.put(name, { size: body.length, body, beside: true });
