@@ -1,6 +1,6 @@
 /** Turns an error into a sentence for the user and an exit code. */
 import { RingError } from "../client/ring_error.ts";
-import { type Coded, codeOfError, pickCode } from "../protocol/codes.ts";
+import { type Coded, codeOfError, hasCode, pickCode } from "../protocol/codes.ts";
 import { logger, logsJson, logsToJournal } from "../runtime/log.ts";
 import { flagAdvice, isPlainBuild, readVariable } from "../runtime/permissions.ts";
 import { parsePermissionError } from "../runtime/system_faults.ts";
@@ -158,4 +158,10 @@ export function exitCodeFor(excluded: readonly ExcludedFile[], { isComplete = fa
   const isMissed = ({ reason, audience }: ExcludedFile) =>
     reason === "key" || reason === "ringSecret" || (isComplete && (audience === "guests" || audience === "unknown"));
   return excluded.some(isMissed) ? exitCode.failed : exitCode.done;
+}
+
+/** Whether a change has failed because the servers have no space for it. */
+export function lacksSpace(failure: Coded): boolean {
+  // Status 507 also stands for a lost content.
+  return hasCode(failure, "noSpace", "protectedSpace");
 }

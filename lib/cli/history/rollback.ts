@@ -9,7 +9,7 @@ import { reportGains, reportOlderPasswords, reportVerdict } from "../../sync/sen
 import type { Caution } from "../command.ts";
 import type { CommandContext, JsonFields, Outcome } from "../context.ts";
 import { printLastLines } from "../steps/last_lines.ts";
-import { confirmReaders, warnKeyOfOlderHeaders } from "./restore.ts";
+import { confirmReaders, warnKeyOfOlderHeaders } from "./restore_steps.ts";
 
 /** Makes the deploy `id` live again, in one new deploy. */
 export async function rollBack(

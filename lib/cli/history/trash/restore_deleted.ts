@@ -12,7 +12,7 @@ import { formatTime } from "../../../sync/past_time.ts";
 import { shellWord } from "../../../sync/words.ts";
 import type { CommandContext, Outcome } from "../../context.ts";
 import { resolveTime } from "../command_time.ts";
-import { carryOut, confirmPublic, possibleSteps, printSteps, type TrashSource } from "../restore.ts";
+import { carryOut, confirmPublic, possibleSteps, printSteps, type TrashSource } from "../restore_steps.ts";
 import { showUndoEstimate } from "../undo_progress.ts";
 import { filesText, judge, mergeFiles } from "../../../sync/send/judge.ts";
 import { deletedJson } from "./list_deleted.ts";

@@ -36,7 +36,7 @@ import { type Deletion, stepOfLine, type Upload } from "../../../sync/send/step.
 import type { CommandContext, Outcome } from "../../../cli/context.ts";
 import { printLastLines } from "../../../cli/steps/last_lines.ts";
 import { Uploads } from "../../../cli/steps/uploads.ts";
-import { type BackupSource, confirmReaders } from "../../../cli/history/restore.ts";
+import { type BackupSource, confirmReaders } from "../../../cli/history/restore_steps.ts";
 
 /** How many of the internal files are stored at the same time. */
 const ownAtOnce = 64;

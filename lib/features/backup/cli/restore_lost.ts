@@ -18,7 +18,7 @@ import { hashFile, openFile } from "../../../sync/folder/read_file.ts";
 import { localFailure } from "../../../sync/local_error.ts";
 import type { CommandContext, Outcome } from "../../../cli/context.ts";
 import { failedOutcome } from "../../../cli/failure.ts";
-import type { BackupSource } from "../../../cli/history/restore.ts";
+import type { BackupSource } from "../../../cli/history/restore_steps.ts";
 
 /** How many files are uploaded at the same time. They share the syncs of the server's disk. */
 const filesAtOnce = 32;
