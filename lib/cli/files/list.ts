@@ -252,8 +252,8 @@ function privatePlaceOf(
   name: string,
   { privacy: { published = [] }, prefix }: { readonly privacy: Privacy; readonly prefix: string },
 ): string {
-  return ["", ...foldersAbove(name)].find((folder) =>
-    toName(folder).length >= toName(prefix).length && !published.some((place) => isWithin(place, toName(folder)))
+  return ["", ...foldersAbove(name)].find((folder, depth) =>
+    depth >= foldersAbove(prefix).length && !published.some((place) => isWithin(place, toName(folder)))
   ) ?? name;
 }
 

@@ -7,6 +7,7 @@ import { emptyMirrorList, type ListedMirror } from "../../protocol/internal_file
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { isCommandIdStart } from "../../protocol/records/command_id.ts";
 import { isFolderName, quotePath, quoteText, toName } from "../../protocol/records/name.ts";
+import { factOf } from "../../protocol/records/facts.ts";
 import { logsOf } from "../../file_kinds/sqlite_files.ts";
 import type { PlanAnswer, PlannedStep } from "../../protocol/requests.ts";
 import { pageRecordsMax } from "../../ring/file_record.ts";
@@ -248,7 +249,7 @@ export async function restoreFiles(
   context.print(`${name} as of ${formatTime(time)}`);
   const json = { name, at: new Date(time) };
   confirmMirrors(context, { prefix, steps, mirrors, yes: yes || dryRun });
-  const earlier = steps.find(({ item, to }) => to && toName(to.name) !== toName(item))?.to?.name;
+  const earlier = steps.find(({ to }) => to && factOf(to, "restores")?.name)?.to?.name;
   if (earlier !== undefined) context.remark(`At that time, its name was ${quotePath(earlier)}`);
   if (dryRun) return await printSteps(context, { steps, json });
   context.beginCommand(`restore ${name} as of ${formatTime(time)}`, {

@@ -355,8 +355,7 @@ export class Dav {
     const { depth } = headers;
     const overwrite = String(headers.overwrite ?? "T").toUpperCase();
     if (overwrite !== "T" && overwrite !== "F") throw new ResourceError(400, "Overwrite is T or F");
-    const spelled = destinationOf(request, target);
-    const to = toName(spelled);
+    const { path: to, spelled } = destinationOf(request, target);
     const isMove = method === "MOVE";
     const isFolder = (target.hasSlash || await this.#resources.file(path) === undefined) &&
       await this.#resources.isFolder(path);
@@ -573,7 +572,7 @@ function join(path: string, name: string): string {
 }
 
 /** Reads the header field `Destination`: a URL of this server or its proxy, or a path. */
-function destinationOf(request: WebRequest, target: DavTarget): string {
+function destinationOf(request: WebRequest, target: DavTarget): Pick<DavTarget, "path" | "spelled"> {
   const { destination } = request.headers;
   if (typeof destination !== "string" || destination === "") {
     throw new ResourceError(400, "The header field Destination is missing");
@@ -582,14 +581,15 @@ function destinationOf(request: WebRequest, target: DavTarget): string {
     const detail = "The destination is at another host. A reverse proxy must pass on the Host field";
     throw new ResourceError(502, detail);
   }
-  const path = spelledPathOf(destination, target);
-  if (path === undefined) {
+  const spelled = spelledPathOf(destination, target);
+  if (spelled === undefined) {
     const found = parseTarget(destination);
     const reason = found.type === "invalid" ? found.detail : "The destination is not a file or a folder";
     throw new ResourceError(403, reason);
   }
-  const error = nameError(toName(path));
-  if (`${path}/` !== target.root && path !== "" && error === undefined) return path;
+  const path = toName(spelled);
+  const error = nameError(path);
+  if (`${spelled}/` !== target.root && path !== "" && error === undefined) return { path, spelled };
   throw new ResourceError(403, error ?? "The root folder cannot be replaced");
 }
 

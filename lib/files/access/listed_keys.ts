@@ -7,7 +7,7 @@
 import { isMarker, markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
-import { foldersAbove, isName, toName, topOf } from "../../protocol/records/name.ts";
+import { foldersAbove, isName, topOf } from "../../protocol/records/name.ts";
 import { keyOfName, uploadedKeyOf } from "../../protocol/records/object_key.ts";
 import { exists, type FileRecord } from "../../ring/file_record.ts";
 import type { FileChange, Files } from "../backend.ts";
@@ -22,10 +22,10 @@ export interface KeyRecords extends Pick<Files, "look"> {
 
 /** The line that puts a file or a marker, with the key that its record gets. `before` has or just had its name. */
 export function withListedKey(backend: KeyRecords, line: FileChange, before: FileRecord | undefined): FileChange {
-  const name = toName(line.name);
+  const { name } = line;
   const place = placeOf(name);
   if (place === undefined) return line;
-  const parts = keyOf({ ...line, name }).split("/");
+  const parts = keyOf(line).split("/");
   const last = (before === undefined ? parts : keyOf(before).split("/")).slice(-1);
   // The marker of a folder follows the files in it.
   const isEdit = before !== undefined && exists(backend.look(name)) && !isMarker(name);

@@ -8,7 +8,7 @@
 import { isMarker } from "../../protocol/internal_files/marker.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { movedTo } from "../../protocol/records/move.ts";
-import { folderAbove, isInternalFile, isName, spelledName, toName } from "../../protocol/records/name.ts";
+import { folderAbove, isInternalFile, isName, spelledName, toName, withName } from "../../protocol/records/name.ts";
 import { exists, type FileRecord } from "../../ring/file_record.ts";
 import { forEachInTurns } from "../../runtime/turn.ts";
 import { type KeyRecords, withListedKey } from "./listed_keys.ts";
@@ -38,7 +38,7 @@ export function spelledAs<Line extends { readonly more?: string }>(line: Line, n
 /** A single write, with the spelling and the key that its record gets. */
 export function requestWithSpelling(backend: Records, ask: WriteRequest, options?: NameOptions): WriteRequest {
   if (ask.type !== "PUT") return ask;
-  const line = withSpelling(backend, { ...ask, name: ask.item });
+  const line = withSpelling(backend, withName({ ...ask, name: ask.item }));
   const { more } = options?.setsKey ? line : withKey(backend, line);
   return more === undefined || more === ask.more ? ask : { ...ask, more };
 }
@@ -55,13 +55,13 @@ export async function withSpellings(backend: Records, lines: readonly FileChange
 function withSpelling(backend: Records, line: FileChange): FileChange {
   const { name } = line;
   if (line.sha256 === undefined || (isInternalFile(name) && !isMarker(name))) return line;
-  if (isAscii(lastPartOf(name))) return spelledAs(line, name);
+  if (isAscii(lastPartOf(spelledName(line)))) return spelledAs(line, name);
   if (!backend.folderOf(name).hasRecords) return line;
   const before = fileBefore(backend, line);
   if (before !== undefined) return spelledAs(line, spellingOf(before));
   // A folder exists without a marker, too. One that only gets a permission is not new.
   const isNew = !isMarker(name) || (line.replaces === "" && factOf(line, "acl") === undefined);
-  if (!isNew) return spelledAs(line, spellingOf({ ...line, name: toName(name) }));
+  if (!isNew) return spelledAs(line, spellingOf(line));
   // S3 has composed the name already.
   const key = lastPartOf(factOf(line, "key") ?? "");
   return spelledAs(line, toName(key) === lastPartOf(name) ? key : spellingOf({ ...line, name: spelledName(line) }));

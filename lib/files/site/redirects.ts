@@ -11,7 +11,7 @@
  * `/a /a/ 301` applies to `/a`, but not to `/a/`: the browser would go round for ever. For the same reason, a rule that
  * only adds or removes the slash never replaces a file: that redirects to its own address.
  */
-import { decomposed, toName } from "../../protocol/records/name.ts";
+import { decomposed, type Name, toName } from "../../protocol/records/name.ts";
 import { isInvalidText } from "../../runtime/text.ts";
 import {
   type Captures,
@@ -83,15 +83,16 @@ export class Redirects {
    * The result of the first rule for a decoded path that does not redirect to the same path. `sent` is that path as the
    * client has sent it.
    */
-  find(path: string, sent?: string): Redirect | undefined {
+  find(asked: string, sent?: string): Redirect | undefined {
+    const path = toName(asked);
     for (const match of this.#table.match(path)) {
       const { rule } = match;
       // Two slashes would begin the name of another host, which the author of a link could choose (open redirect). At
       // the end, `/a/* /a/:splat/` would add one each time.
       const location = locationOf(match, { path, sent }).replace(/^\/{2,}|(?<!\/)\/{2,}(?=[?#]|$)/g, "/");
-      const [from, to] = [toName(path), isRedirect(rule) ? pathIn(location) : undefined];
-      if (from === to) continue;
-      const isOnlySlash = to !== undefined && withoutSlash(from) === withoutSlash(to);
+      const to = isRedirect(rule) ? pathIn(location) : undefined;
+      if (path === to) continue;
+      const isOnlySlash = to !== undefined && withoutSlash(path) === withoutSlash(to);
       return { ...rule, location, ...isOnlySlash && { isOnlySlash, isForced: false } };
     }
     return undefined;
@@ -104,7 +105,7 @@ export function isRedirect({ status }: Pick<Redirect, "status">): boolean {
 }
 
 /** The destination of a rule. A redirect copies the path as it was sent: another host may tell `%2F` from `/`. */
-function locationOf(match: Match<Redirect>, { path, sent }: { path: string; sent: string | undefined }): string {
+function locationOf(match: Match<Redirect>, { path, sent }: { path: Name; sent: string | undefined }): string {
   const { rule, captures, spans } = match;
   const copied = spans && sent !== undefined && isRedirect(rule) ? capturesAsSent(spans, { path, sent }) : undefined;
   if (copied === undefined) return fillIn(rule.location, captures);
@@ -122,9 +123,9 @@ const sentCharacter = /(?<=\/|%2f)((?:\.|%2e)?(?:\/|%2f|$))|%[c-f].(?:%[89ab].)+
 /** Finds the captures of a decoded path in the path that was sent; `undefined` if that is another path. */
 function capturesAsSent(
   spans: NonNullable<Match<Redirect>["spans"]>,
-  { path, sent }: { path: string; sent: string },
+  { path, sent }: { path: Name; sent: string },
 ): Captures | undefined {
-  if (pathIn(sent) !== toName(path)) return undefined;
+  if (pathIn(sent) !== path) return undefined;
   // For each position in the decomposed path, where it is in `sent`. Only that form can be counted character by character.
   const offsets = [0];
   for (const { 0: text, 1: skipped, index } of sent.matchAll(sentCharacter)) {
@@ -132,7 +133,7 @@ function capturesAsSent(
     for (let count = 0; count < length; count++) offsets.push(index + text.length);
   }
   offsets[offsets.length - 1] = sent.length;
-  const offsetOf = (at: number) => offsets[decomposed(toName(path).slice(0, at)).length];
+  const offsetOf = (at: number) => offsets[decomposed(path.slice(0, at)).length];
   return Object.fromEntries(
     Object.entries(spans).map(([name, [start, end] = [0, 0]]) => {
       const text = sent.slice(offsetOf(start), offsetOf(end));

@@ -5,7 +5,7 @@
  * and gets versions like any other.
  */
 import { isMarker } from "../../protocol/internal_files/marker.ts";
-import { isLongerThan, toName } from "../../protocol/records/name.ts";
+import { isLongerThan } from "../../protocol/records/name.ts";
 import type { DeletedFile, EmptyAnswer, EmptyRequest, ErrorAnswer, PurgedName } from "../../protocol/requests.ts";
 import { nameBytesMax, purgedFolder } from "../../ring/file_record.ts";
 import { type Stamp, stampLast } from "../../ring/stamp.ts";
@@ -100,8 +100,7 @@ async function findEnding(
 ): Promise<readonly string[]> {
   const whole = new Set(deploys);
   await forEachInTurns(purged, ({ name, stamp }) => {
-    const normal = toName(name);
-    const around = [...whole].filter(({ folder }) => normal.startsWith(folder));
+    const around = [...whole].filter(({ folder }) => name.startsWith(folder));
     const spans = around.length === 0 ? [] : spansOf(past.versions(name), stamp);
     for (const deploy of around) if (findSpan(spans, deploy) !== undefined) whole.delete(deploy);
   });

@@ -1,6 +1,6 @@
 /** How many links open each folder and file. Only the owner may ask. */
 import type { Share } from "../../protocol/http_replies.ts";
-import { toName } from "../../protocol/records/name.ts";
+import { type Name, toName } from "../../protocol/records/name.ts";
 import { countText } from "../../runtime/counts.ts";
 import { readJson } from "../read_json.ts";
 
@@ -39,14 +39,15 @@ export class LinkCounts {
   }
 
   /** For example `3 links`; empty if there is none. With `isOpenFolder`, those of the folders around it count, too. */
-  describe(name: string, { isOpenFolder = false } = {}): string {
-    const { length } = this.#links.filter((link) => isOpenFolder ? opens(link, name) : placeOf(link) === toName(name));
+  describe(path: string, { isOpenFolder = false } = {}): string {
+    const name = toName(path);
+    const { length } = this.#links.filter((link) => isOpenFolder ? opens(link, name) : placeOf(link) === name);
     return length === 0 ? "" : countText(length, "link");
   }
 }
 
 /** Whether a link is for this file or folder, or for a folder around it. */
-function opens(link: Share, name: string): boolean {
-  const [place, own] = [placeOf(link), toName(name)];
-  return place === own || (/(^|\/)$/.test(place) && own.startsWith(place));
+function opens(link: Share, name: Name): boolean {
+  const place = placeOf(link);
+  return place === name || (/(^|\/)$/.test(place) && name.startsWith(place));
 }

@@ -189,11 +189,12 @@ export async function openSharing(
     facts = { ...found, bytes };
     access.show(facts);
     show(facts);
-    const isOther = (share: Share) => Number(placeOf(share) !== toName(place));
+    const name = toName(place);
+    const isOther = (share: Share) => Number(placeOf(share) !== name);
     list.replaceChildren(
       ...[...shares.toSorted((a, b) => isOther(a) - isOther(b)), ...expired, ...ended].flatMap((share) => {
         const hasEnded = ended.includes(share);
-        const rights = describeRights(share, { place: toName(place), hasEnded });
+        const rights = describeRights(share, { place: name, hasEnded });
         return rights === undefined ? [] : [shareItem(share, { rights, hasEnded, place, act })];
       }),
     );

@@ -49,7 +49,7 @@ export function publishedPlaceOf(name: string): string | undefined {
 
 /** The name of the record that makes a folder the ring's site. */
 export function siteNameOf(folder: string): string {
-  return siteFolders + toName(folder).slice(0, -1);
+  return siteFolders + folder.slice(0, -1);
 }
 
 /** The folder that a record makes the ring's site; `undefined` for other names. */

@@ -1,6 +1,6 @@
 /** Decides whether a folder is a site. A deploy of a site, and its undo, change all of its files or none. */
 import type { FileRecord } from "../../ring/file_record.ts";
-import { foldersAbove, toName } from "../records/name.ts";
+import { foldersAbove } from "../records/name.ts";
 import type { StatusAnswer } from "../requests.ts";
 import { isClosing, markerNameOf } from "./marker.ts";
 import { isPublished } from "./privacy.ts";
@@ -12,13 +12,12 @@ interface VisitedRing {
 }
 
 /**
- * Whether visitors can read a folder, or a published folder in it, with or without a password. `folder` is empty for all
- * files, or ends with a slash.
+ * Whether visitors can read a folder, or a published folder in it, with or without a password. `folder` is composed.
+ * It is empty for all files, or ends with a slash.
  */
 export function isForVisitors(folder: string, { status, look }: VisitedRing): boolean {
-  const normal = toName(folder);
-  const isOpen = isPublished(status, normal) || status.published?.some((place) => place.startsWith(normal)) === true;
-  return isOpen && hasWeb(status) && !foldersAbove(normal).some((above) => isClosing(look(markerNameOf(above))));
+  const isOpen = isPublished(status, folder) || status.published?.some((place) => place.startsWith(folder)) === true;
+  return isOpen && hasWeb(status) && !foldersAbove(folder).some((above) => isClosing(look(markerNameOf(above))));
 }
 
 /** Whether any server of a ring answers HTTP. */

@@ -187,9 +187,12 @@ const fileOptions = {
   unreached: readUnreached,
   isNew: readBoolean,
   replaced: readCount,
-  changed: listOf(readName, changedNamesMax),
+  changed: listOf(asName(readName), changedNamesMax),
   // The size of a frame limits their number.
-  refused: listOf(objectOf({ item: readName, status: readStatus, error: readError }, codeFields), listedFilesMax),
+  refused: listOf(
+    objectOf({ item: asName(readName), status: readStatus, error: readError }, codeFields),
+    listedFilesMax,
+  ),
   madePrivate: listOf(textUpTo(nameBytesMax + 1), changedNamesMax),
   linkNews: listOf(readError, changedNamesMax),
   ...errorFields,

@@ -115,7 +115,7 @@ async function findArrivals(files: readonly NamedChange[], backend: Files): Prom
     arrivals.push({
       name,
       sources,
-      earlier: restores.name && toName(restores.name),
+      earlier: restores.name,
       endedAt: end && stampMillis(end.stamp),
       isRevert,
     });

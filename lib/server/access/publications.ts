@@ -46,7 +46,7 @@ import {
   publishedPlaceOf,
 } from "../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { foldersAbove, isHeadersFile, isWithin, quoteText, toName, withName } from "../../protocol/records/name.ts";
+import { foldersAbove, isHeadersFile, isWithin, quoteText, withName } from "../../protocol/records/name.ts";
 import { depthOf } from "../../protocol/records/removal.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
@@ -265,9 +265,7 @@ class Plan {
   async #endLaterName(folder: string, files: Arrival["files"]): Promise<boolean> {
     const { line, from } = files.find(({ from }) => from !== undefined) ?? {};
     if (line === undefined || from === undefined) return false;
-    const later = this.#backend.privacy.now.carried?.find((other) =>
-      toName(from) === other + line.name.slice(folder.length)
-    );
+    const later = this.#backend.privacy.now.carried?.find((other) => from === other + line.name.slice(folder.length));
     if (later === undefined || this.#keeperOf(later) !== undefined) return false;
     if (this.added.some(({ name }) => name === publicationOf(later))) return true;
     const isFilled = this.#linesAt.get(later)?.some(({ sha256 }) => sha256 !== undefined);

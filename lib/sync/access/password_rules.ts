@@ -10,7 +10,7 @@ import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
-import { folderAbove, foldersAbove, headersName, isHeadersFile, toName } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, headersName, isHeadersFile, type Named } from "../../protocol/records/name.ts";
 import type { Privacy } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { decodeText } from "../../runtime/text.ts";
@@ -18,8 +18,7 @@ import { readFile as readLocalFile } from "../folder/site_rule_files.ts";
 import { findRecord, readFile } from "../ring_files.ts";
 
 /** A change that is not made yet: an upload from `path`, or without it a deletion. */
-export interface Pending {
-  readonly name: string;
+export interface Pending extends Named {
   readonly path?: string;
 }
 
@@ -70,7 +69,7 @@ export class PasswordRules {
     const texts = new Map(this.#texts);
     for (const { name, path } of pending.filter(({ name }) => isHeadersFile(name))) {
       const bytes = path === undefined ? undefined : readLocalFile(path);
-      texts.set(folderAbove(toName(name)), bytes === undefined ? "" : decodeText(bytes));
+      texts.set(folderAbove(name), bytes === undefined ? "" : decodeText(bytes));
     }
     return new PasswordRules(this.#privacy, texts);
   }

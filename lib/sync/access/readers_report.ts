@@ -137,7 +137,7 @@ async function listUnlessOthers(client: RingClient, folder: string, { readers, p
   let others = 0;
   for await (const { name } of client.list(folder, { readers })) {
     if (!readers.isKnown) break;
-    if (!isWanted(toName(name)) && ++others > othersPerPlace * places.length) return false;
+    if (!isWanted(name) && ++others > othersPerPlace * places.length) return false;
   }
   return true;
 }
@@ -222,7 +222,7 @@ export async function foreseeLocks(
 ): Promise<void> {
   const isFirst = !before.hasPasswords && before.places.values().some((visitors) => visitors === "password");
   if (!before.isKnown || (!isFirst && ruledFolders(pending).length === 0)) return;
-  const written = pending.filter(({ path }) => path !== undefined).map(({ name }) => toName(name));
+  const written = pending.filter(({ path }) => path !== undefined).map(({ name }) => name);
   for (const line of await describeLockedDomains(context, { before, written, pending })) context.warn(line);
 }
 

@@ -140,12 +140,11 @@ async function assertProtected(
   );
   if (lacking.length === 0) return;
   const shown = await remote.ask((client) => findPublic(client, lacking));
-  const pending = [...deleted.map(({ name }) => ({ name })), ...files];
   const stored = await PasswordRules.download(remote, shown);
   const { prefix } = upload;
   // A key cannot download the `_headers` above its folder, but the server has told it who reads there.
   if (before.places.get(prefix) === "password" && stored.passwordOf(prefix) === undefined) return;
-  const rules = stored.after(pending);
+  const rules = stored.after([...deleted, ...files]);
   const open = shown.filter((name) => !rules.passwordOf(name) && !isDeclaredOpen(name, { rules, within: "" }));
   if (open.length === 0) return;
   throw new LocalError(

@@ -59,7 +59,7 @@ export async function findOpeningLinks(remote: Remote, deployed: Deployed): Prom
   if (candidates.length === 0) return [];
   const headers = [prefix, ...listed.map(({ name }) => name).filter(isHeadersFile)];
   const old = await PasswordRules.download(remote, headers);
-  const rules = old.after([...findDeleted().map(({ name }) => ({ name })), ...files]);
+  const rules = old.after([...findDeleted(), ...files]);
   // The rules do not show that a folder is private, nor the passwords in a `_headers` that a key may not read.
   const realReaders = await askReaders(remote, { names: candidates.map(({ real }) => real), before });
   const closed = new Set(candidates.filter(({ real }) => ranks[realReaders(real)] > rankOf(old.passwordOf(real))));

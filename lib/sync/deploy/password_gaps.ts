@@ -14,6 +14,7 @@ import {
   headersName,
   isHeadersFile,
   isWithin,
+  type Name,
   type Named,
   namesText,
   quotePath,
@@ -71,19 +72,18 @@ export async function assertNoIgnoredPassword(
   remote: Remote,
   { found: { files, places, ignoredHeaders = [] }, deleted = [] }: {
     readonly found: LocalFiles;
-    readonly deleted?: readonly { readonly name: string }[];
+    readonly deleted?: readonly Named[];
   },
 ): Promise<void> {
   for (const { path, name: headers } of ignoredHeaders) {
     const size = ifFound(() => Deno.statSync(path))?.size ?? 0;
-    const passwordOf = readPasswords([{ path, name: toName(headers), size }]);
+    const passwordOf = readPasswords([{ path, name: headers, size }]);
     const meant = files.map(({ name }) => name).filter((name) =>
       isContent(name) && passwordOf(name) !== undefined && !places.some((place) => isWithin(name, place))
     );
     if (meant.length === 0) continue;
     const shown = await remote.ask((client) => findPublic(client, meant));
-    const pending = [...deleted.map(({ name }) => ({ name })), ...files];
-    const rules = (await PasswordRules.download(remote, shown)).after(pending);
+    const rules = (await PasswordRules.download(remote, shown)).after([...deleted, ...files]);
     const wanted = rules.after([{ path, name: headers }]);
     const open = shown.filter((name) => {
       const [should, is] = [wanted.passwordOf(name), rules.passwordOf(name)];
@@ -127,7 +127,7 @@ interface UploadedHeaders {
   readonly headers: SiteHeaders;
   readonly folder: string;
   readonly files: readonly LocalFile[];
-  readonly gone: ReadonlySet<string>;
+  readonly gone: ReadonlySet<Name>;
 }
 
 /** The ends of the sentences about the files in the folder of a `_headers`. */
@@ -236,8 +236,8 @@ function twinsOf(pages: readonly string[], names: ReadonlySet<string>): readonly
 }
 
 /** The first names in the ring that a rule with one of these fixed starts may match, and their twins. */
-async function listStarts(client: RingClient, starts: readonly string[]): Promise<readonly string[]> {
-  const names: string[] = [];
+async function listStarts(client: RingClient, starts: readonly string[]): Promise<readonly Name[]> {
+  const names: Name[] = [];
   // Only the list of a mounted folder itself has its files.
   for (const prefix of new Set(starts.flatMap((start) => [start, start.replace(/\/$|\.html?$/, "")]))) {
     let count = 0;

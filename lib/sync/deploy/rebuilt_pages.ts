@@ -7,7 +7,7 @@
  */
 import type { Remote } from "../../client/remote.ts";
 import { isPage } from "../../files/change_order.ts";
-import { folderAbove, foldersAbove, indexName, quoteText } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, indexName, type Named, quoteText } from "../../protocol/records/name.ts";
 import { decodeText } from "../../runtime/text.ts";
 import { PasswordRules } from "../access/password_rules.ts";
 import type { LocalFile } from "../folder/local_files.ts";
@@ -28,7 +28,7 @@ const lonePageWordsMin = 12;
 interface Deploy {
   readonly seen: Pick<Observed, "files" | "listed" | "before">;
   readonly prefix: string;
-  readonly deleted: readonly { readonly name: string }[];
+  readonly deleted: readonly Named[];
 }
 
 /** A protected folder of the ring, and the names of its pages within it. */
@@ -55,8 +55,7 @@ export async function assertNoRebuiltPages(remote: Remote, deploy: Deploy): Prom
     const repeated = await texts.findRepeated(pair);
     if (2 * repeated.length <= section.pages.length) continue;
     const shown = await remote.ask((client) => findPublic(client, repeated));
-    const pending = [...deleted.map(({ name }) => ({ name })), ...files];
-    const rules = (await PasswordRules.download(remote, shown)).after(pending);
+    const rules = (await PasswordRules.download(remote, shown)).after([...deleted, ...files]);
     const open = shown.find((name) => !rules.passwordOf(name) && !isDeclaredOpen(name, { rules, within: "" }));
     if (open === undefined) continue;
     throw new LocalError(

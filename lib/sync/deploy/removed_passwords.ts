@@ -5,7 +5,7 @@ import type { Remote } from "../../client/remote.ts";
 import { guardAmong } from "../../files/access/guards.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { headersName, isHeadersFile, isWithin, toName, withName } from "../../protocol/records/name.ts";
+import { headersName, isHeadersFile, isWithin, withName } from "../../protocol/records/name.ts";
 import { decodeText } from "../../runtime/text.ts";
 import { isUsedAsHeaders, type Pending } from "../access/password_rules.ts";
 import { commonName } from "../places.ts";
@@ -22,7 +22,7 @@ export async function findLosingPassword(remote: Remote, { pending, listed }: {
   /** Stands for all files of the ring, if the others are private. */
   readonly listed: readonly NamedRecord[] | undefined;
 }): Promise<readonly string[]> {
-  const changed = pending.map(({ name }) => toName(name)).filter(isHeadersFile);
+  const changed = pending.map(({ name }) => name).filter(isHeadersFile);
   if (changed.length === 0) return [];
   return await remote.ask(async (client) => {
     const found = await Promise.all(changed.map((name) => findRecord(client, name)));
@@ -38,7 +38,7 @@ export async function findLosingPassword(remote: Remote, { pending, listed }: {
     const acls = new Map(records.map((record) => [record.name, factOf(record, "acl")]));
     const names = new Set(records.map(({ name }) => name));
     const headers = await downloadHeaders(client, records);
-    for (const { name, path } of pending.map(withName)) {
+    for (const { name, path } of pending) {
       headers.delete(name);
       if (path === undefined) names.delete(name);
       else names.add(name);

@@ -15,7 +15,7 @@ import type { ReaderMap } from "../../client/reader_map.ts";
 import { isClaiming, markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf, factsBytesMax } from "../../protocol/records/facts.ts";
-import { foldersAbove, foldersOf, isLongerThan, type Name, namesText, toName } from "../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, isLongerThan, type Name, namesText } from "../../protocol/records/name.ts";
 import { deployDepthOf, putByOf } from "../../protocol/records/origin.ts";
 import { repositoryOf, repositoryParts } from "../../file_kinds/program_files.ts";
 import type { Privacy } from "../../protocol/requests.ts";
@@ -38,9 +38,9 @@ export interface DeployedFolder {
 }
 
 /** Lists the markers of a folder, of those in it, and of those above it; also the deleted ones. */
-export async function listMarkers(client: RingClient, prefix = ""): Promise<readonly FileRecord[]> {
+export async function listMarkers(client: RingClient, prefix: Name | "" = ""): Promise<readonly FileRecord[]> {
   const markers = await Array.fromAsync(client.list(internalNames.markers + prefix, { tombstones: true }));
-  for (const name of foldersAbove(toName(prefix)).map(markerNameOf)) {
+  for (const name of foldersAbove(prefix).map(markerNameOf)) {
     const { value: first } = await client.list(name, { tombstones: true }).next();
     if (first?.name === name) markers.push(first);
   }
@@ -48,8 +48,8 @@ export async function listMarkers(client: RingClient, prefix = ""): Promise<read
 }
 
 /** Whether a folder is the site's folder of its ring, or is in it. */
-export function isInSite(prefix: string, { site }: Privacy): boolean {
-  return site !== undefined && toName(prefix).startsWith(site);
+export function isInSite(prefix: Name, { site }: Privacy): boolean {
+  return site !== undefined && prefix.startsWith(site);
 }
 
 /** Returns a test for the files that the local folder lacks: whether the deploy must leave one. */

@@ -116,9 +116,10 @@ export class DiskSpellings {
   /** A path below the root, with each part that exists spelled as on the disk. */
   of(path: string): string {
     return path.split("/").reduce((folder, part, index) => {
-      const hasOneForm = decomposed(part) === toName(part);
+      const name = toName(part);
+      const hasOneForm = decomposed(part) === name;
       const others = hasOneForm ? undefined : this.#folders.getOrInsertComputed(folder, () => this.#read(folder));
-      return (index === 0 ? "" : `${folder}/`) + (others?.get(toName(part)) ?? part);
+      return (index === 0 ? "" : `${folder}/`) + (others?.get(name) ?? part);
     }, "");
   }
 
@@ -126,8 +127,6 @@ export class DiskSpellings {
     // The write reports a folder that cannot be used.
     const entries = ignoring([Error], () => Array.from(Deno.readDirSync(join(this.#root, folder)))) ?? [];
     const names = new Set(entries.map(({ name }) => name));
-    return new Map(
-      names.values().filter((name) => !names.has(toName(name))).map((name) => [toName(name), name]),
-    );
+    return new Map(names.values().map((part) => [toName(part), part] as const).filter(([name]) => !names.has(name)));
   }
 }

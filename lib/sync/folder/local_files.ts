@@ -75,7 +75,7 @@ export interface LocalFiles {
   /** Those of the `places` that were downloaded from another place of the ring. No password may open them. */
   readonly moved?: readonly string[];
   /** The `_headers` that `.ringignore` leaves out, in folders that take part. */
-  readonly ignoredHeaders?: readonly { readonly path: string; readonly name: string }[];
+  readonly ignoredHeaders?: readonly Pick<LocalFile, "path" | "name">[];
   /** The audiences of the folders, as the ring has told them. */
   readonly audiences?: readonly PlaceAudience[];
 }
@@ -152,7 +152,7 @@ interface Search {
   readonly linked: Map<string, FollowedLink>;
   readonly skipped: string[];
   readonly excluded: ExcludedFile[];
-  readonly ignoredHeaders: { readonly path: string; readonly name: string }[];
+  readonly ignoredHeaders: Pick<LocalFile, "path" | "name">[];
   /** Files and folders that are left out unless the ring has them already. */
   readonly undecided: UndecidedEntry[];
   /** The links to folders. They wait until it is known which folders take part. */
@@ -462,7 +462,7 @@ async function addEntry(found: FoundEntry, search: Search): Promise<void> {
   const reason = (isIgnored ? "ignored" : selection.reasonForName(name)) ??
     (published && !selection.isWanted(name) ? published.reason : undefined);
   if (reason === "ignored") {
-    if (isHeadersFile(name)) search.ignoredHeaders.push({ path, name });
+    if (isHeadersFile(name)) search.ignoredHeaders.push(withName({ path, name }));
     return;
   }
   const isForNew = reason !== undefined && isForNewFiles(reason);

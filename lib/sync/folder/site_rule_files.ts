@@ -54,7 +54,10 @@ export function isRuleFile({ name }: { readonly name: string }): boolean {
 }
 
 /** The sentences of {@linkcode findIgnoredLines} for one such file. `bytes` are absent if it was not read. */
-export function ignoredLinesIn({ path, name, size }: LocalFile, bytes: Uint8Array | undefined): readonly string[] {
+export function ignoredLinesIn(
+  { path, name, size }: { path: string; name: string; size: number },
+  bytes: Uint8Array | undefined,
+): readonly string[] {
   if (size > ruleBytesMax) {
     return [`The servers will ignore ${quotePath(path)}: it is larger than ${sizeText(ruleBytesMax)}`];
   }

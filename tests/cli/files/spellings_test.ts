@@ -1,6 +1,7 @@
 /** A disk may spell an accent in another way than the ring. */
 import { assertEquals } from "@std/assert";
 import { readdirSync } from "node:fs";
+import { put } from "../history/trash/household.ts";
 import { testAsOwner } from "../owner.ts";
 
 const [composed, decomposed] = ["Frühling/über.html", "Frühling/über.html".normalize("NFD")];
@@ -38,4 +39,17 @@ testAsOwner("ring get and ring move keep the names in a folder that is named in 
   assertEquals(Deno.readTextFileSync(owner.path(`b/${file.normalize()}`)), "text");
   await owner.run(`move Docs/${folder}/ New/`);
   assertEquals(await owner.names(), [`New/${file.normalize()}`]);
+});
+
+testAsOwner("ring get and ring restore do not take another spelling for an earlier name", async (owner) => {
+  const before = await put(owner, { "Docs/old": "1" });
+  await owner.run(`move Docs/old Docs/${composed}`);
+  const after = await put(owner, { "Docs/other": "2" });
+  await put(owner, { [`Docs/${composed}`]: "3" });
+  for (const [time, isEarlier] of [[before, true], [after, false]] as const) {
+    for (const line of [`get Docs/${decomposed} -o ~/got`, `restore Docs/${decomposed} --dry-run`]) {
+      const { output } = await owner.run(`${line} --at ${time}`);
+      assertEquals(output.includes("Docs/old"), isEarlier, output);
+    }
+  }
 });

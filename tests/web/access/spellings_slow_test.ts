@@ -19,6 +19,18 @@ const entrances: Readonly<Record<string, (owner: Owner) => Promise<unknown>>> = 
     await owner.send({ method: "MKCOL", target: encodeURI(`/${macFolder}`) });
     await owner.send({ method: "COPY", target: "/docs/source.txt", headers: { Destination: target } });
   },
+  "tus": async (owner) => {
+    const common = { Authorization: `Bearer ${owner.secret?.reveal()}`, "Tus-Resumable": "1.0.0" };
+    const metadata = `filename ${new TextEncoder().encode(macFile).toBase64()}`;
+    const headers = { ...common, "Upload-Length": "4", "Upload-Metadata": metadata };
+    const begun = await ask(portOf(owner), { method: "POST", target: "/_ring/tus", headers });
+    await ask(portOf(owner), {
+      method: "PATCH",
+      target: `/_ring/${begun.header("location")}`,
+      headers: { ...common, "Upload-Offset": "0", "Content-Type": "application/offset+octet-stream" },
+      body: "text",
+    });
+  },
   "S3": (owner) =>
     s3Client(portOf(owner), { secretKey: owner.secret?.reveal() ?? "" })({ method: "PUT", target, body: "text" }),
   "the ring's port": (owner) =>
@@ -66,3 +78,20 @@ for (const [entrance, write] of Object.entries(entrances)) {
     );
   }
 }
+
+testWithoutSite("an archive has a private file in each spelling, and only for its readers", async (owner) => {
+  await owner.mark(macFolder);
+  await owner.send({ method: "PUT", target, body: "the content" });
+  const keys = [
+    await owner.addKey({ name: "other", read: ["docs/Fruh/"], write: [] }),
+    await owner.addKey({ name: "mac", read: [macFolder], write: [] }),
+  ];
+  for (const path of [file, macFile, folder]) {
+    const found = keys.map(async (key) => {
+      const headers = { Authorization: `Bearer ${key}` };
+      const { text } = await ask(portOf(owner), { target: encodeURI(`/_ring/zip?name=${path}`), headers });
+      return text.includes("the content");
+    });
+    assertEquals(await Promise.all(found), [false, true], encodeURI(path));
+  }
+});

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { unlessKind } from "../../../client/ring_error.ts";
 import { piecedBytesMin } from "../../../protocol/pieces.ts";
 import { hasWonConflict } from "../../../protocol/records/command_kind.ts";
-import { foldersAbove, foldersOf, parentOf, toName } from "../../../protocol/records/name.ts";
+import { foldersAbove, foldersOf, parentOf } from "../../../protocol/records/name.ts";
 import { conflictText } from "../../../protocol/records/command_text.ts";
 import { originOf } from "../../../protocol/records/origin.ts";
 import { filesOfDatabase } from "../../../file_kinds/sqlite_files.ts";
@@ -464,7 +464,7 @@ export class FolderChanges {
     const origin = wasOwn && !keep ? originOf(record) : {};
     if (step.isExecutable !== undefined || hasUnsentChmod) this.#books.planAgain(name);
     // The winner may mirror another folder of the ring, and uses its own names.
-    const names = ["", ...foldersAbove(record.name)].map((folder) => toName(record.name.slice(folder.length)));
+    const names = ["", ...foldersAbove(record.name)].map((folder) => record.name.slice(folder.length));
     if (names.some((name) => hasWonConflict(origin, name))) {
       // The mirror of the winner has made the copy.
       this.#reportConflict(step, `ring versions ${record.name}`);

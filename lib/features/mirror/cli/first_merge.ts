@@ -26,7 +26,7 @@ export async function confirmMerge(
   const here = new Set(filesBelow("", { root: folder, selection }));
   if (here.size === 0) return;
   const records = await context.ask((client) => Array.fromAsync(client.list(prefix)));
-  const there = records.filter(({ name }) => !isInternalFile(name)).map(({ name }) => toName(pathBelow(name, prefix)));
+  const there = records.filter(({ name }) => !isInternalFile(name)).map(({ name }) => pathBelow(name, prefix));
   if (there.length === 0) return;
   const files = (count: number) => countText(count, "file");
   const place = prefix === "" ? "the ring" : `the folder ${printable(prefix)} of the ring`;

@@ -101,7 +101,7 @@ export class MirroredRing {
     this.#alarm = alarm;
     this.#clock = clock;
     this.#notes = notes;
-    this.#prefix = toName(prefix);
+    this.#prefix = prefix;
     this.#state = state;
   }
 

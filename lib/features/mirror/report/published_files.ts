@@ -2,7 +2,7 @@
 import { ReaderMap } from "../../../client/reader_map.ts";
 import { ruleBytesMax } from "../../../files/site/path_table.ts";
 import { isPublished } from "../../../protocol/internal_files/privacy.ts";
-import { folderAbove, foldersOf, isHeadersFile, namesText, parentOf, toName } from "../../../protocol/records/name.ts";
+import { folderAbove, foldersOf, isHeadersFile, namesText, parentOf } from "../../../protocol/records/name.ts";
 import { emptySha256 } from "../../../ring/file_record.ts";
 import {
   askBeforeRules,
@@ -146,7 +146,7 @@ export function tellIgnoredLines(done: readonly RingStep[], { place, tree, repor
   for (const { name } of place.isPrivate ? [] : done.filter((step) => step.type === "put" && isRuleFile(step))) {
     const size = tree.findFacts(name)?.size ?? 0;
     const bytes = size > ruleBytesMax ? undefined : readFile(tree.pathOf(name));
-    for (const line of ignoredLinesIn({ path: name, name: toName(name), size }, bytes)) report.warn(line);
+    for (const line of ignoredLinesIn({ path: name, name, size }, bytes)) report.warn(line);
   }
 }
 

@@ -14,7 +14,7 @@ import { ReaderMap } from "../../../client/reader_map.ts";
 import type { Remote } from "../../../client/remote.ts";
 import { RingError } from "../../../client/ring_error.ts";
 import { markerLine } from "../../../protocol/internal_files/marker.ts";
-import { isInternalFile, nameError, quotePath, toName } from "../../../protocol/records/name.ts";
+import { isInternalFile, type Name, nameError, quotePath, toName } from "../../../protocol/records/name.ts";
 import type { StatusAnswer, Visitors } from "../../../protocol/requests.ts";
 import { reportKeys } from "../../../sync/access/readers_report.ts";
 import { isInSite } from "../../../sync/deploy/spared_files.ts";
@@ -30,7 +30,7 @@ import type { MirrorState } from "../note/state.ts";
 /** The part of the ring that a folder mirrors. */
 export interface MirroredPlace {
   /** The folder of the ring: empty for all files, or with a slash at its end. */
-  readonly prefix: string;
+  readonly prefix: Name;
   /** Whether the mirror keeps that folder private, and takes all of a person's files. */
   readonly isPrivate: boolean;
 }
@@ -48,7 +48,7 @@ export interface WantedPlace {
 export function placeIn(state: Pick<MirrorState, "fact">): MirroredPlace | undefined {
   const from = state.fact("from");
   if (from === "") return undefined;
-  return { prefix: from === "/" ? "" : from, isPrivate: state.fact("private") !== "" };
+  return { prefix: toName(from === "/" ? "" : from), isPrivate: state.fact("private") !== "" };
 }
 
 /** Stores the place in the state. */
@@ -67,17 +67,18 @@ export function choosePlace(
   { folder, from, isPrivate: isAsked }: WantedPlace,
   { before, hasSecret }: { readonly before: MirroredPlace | undefined; readonly hasSecret: boolean },
 ): MirroredPlace {
-  const name = toName(basename(resolve(folder)));
+  const name = basename(resolve(folder));
   const own = nameError(name) === undefined && !isInternalFile(`${name}/`) ? `${name}/` : undefined;
   const isPrivate = isAsked || (before?.isPrivate ?? (hasSecret && from === undefined));
   // A mirror of the whole ring cannot become a private one.
   const isKept = before !== undefined && (before.prefix !== "" || before.isPrivate);
-  const prefix = from ?? (isKept ? before.prefix : isPrivate ? own : "");
-  if (prefix === undefined || (isPrivate && prefix === "" && !before?.isPrivate)) {
+  const given = from ?? (isKept ? before.prefix : isPrivate ? own : "");
+  if (given === undefined || (isPrivate && given === "" && !before?.isPrivate)) {
     throw new LocalError("A private mirror needs a folder of the ring: add --to NAME/ --private");
   }
+  const prefix = toName(given);
   assertSamePlace(folder, { before, prefix });
-  return { prefix: toName(prefix), isPrivate };
+  return { prefix, isPrivate };
 }
 
 /**
@@ -87,9 +88,9 @@ export function choosePlace(
  */
 export function assertSamePlace(
   folder: string,
-  { before, prefix }: { readonly before: MirroredPlace | undefined; readonly prefix: string },
+  { before, prefix }: { readonly before: MirroredPlace | undefined; readonly prefix: Name },
 ): void {
-  if (before === undefined || toName(before.prefix) === toName(prefix)) return;
+  if (before === undefined || before.prefix === prefix) return;
   throw new LocalError(
     `${quotePath(folder)} is a mirror of ${before.prefix || "/"}: use another local folder for ${prefix || "/"}`,
   );

@@ -1,9 +1,10 @@
 /** A first start at a terminal asks before it merges two folders. */
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { confirmMerge } from "../../../../lib/features/mirror/cli/first_merge.ts";
+import { toName } from "../../../../lib/protocol/records/name.ts";
 import { testWithoutSite } from "../../../cli/owner.ts";
 
-const place = { prefix: "Documents/", isPrivate: true };
+const place = { prefix: toName("Documents/"), isPrivate: true };
 
 testWithoutSite("two folders with files are merged only after a clear yes", async (owner) => {
   owner.save({ "a/tax": "1", "a/sub/cv": "2", "b/tax": "3", "b/one": "4", "b/sub/two": "5", "b/.git/HEAD": "6" });

@@ -1,11 +1,12 @@
 /** The place of a mirror: private folders, and what a mirror says about who can read its files. */
 import { assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { choosePlace, type MirroredPlace } from "../../../../lib/features/mirror/start/mirrored_place.ts";
+import { toName } from "../../../../lib/protocol/records/name.ts";
 import { testWithoutSite } from "../../../cli/owner.ts";
 
 Deno.test("flags, the last start and the secret choose the place", () => {
-  const [whole, open] = [{ prefix: "", isPrivate: false }, { prefix: "a/", isPrivate: false }];
-  const [own, other] = [{ prefix: "Docs/", isPrivate: true }, { prefix: "a/", isPrivate: true }];
+  const [whole, open] = [{ prefix: toName(""), isPrivate: false }, { prefix: toName("a/"), isPrivate: false }];
+  const [own, other] = [{ prefix: toName("Docs/"), isPrivate: true }, { prefix: toName("a/"), isPrivate: true }];
   const rows: readonly [
     given: { from?: string; isPrivate?: true; before?: MirroredPlace; hasSecret?: false },
     chosen: MirroredPlace | string,
@@ -16,6 +17,7 @@ Deno.test("flags, the last start and the secret choose the place", () => {
     [{ hasSecret: false }, whole],
     [{ from: "" }, whole],
     [{ from: "a/" }, open],
+    [{ from: "e\u0301/", before: { ...open, prefix: toName("\u00e9/") } }, { ...open, prefix: toName("\u00e9/") }],
     [{ before: whole }, whole],
     [{ before: open }, open],
     [{ before: open, isPrivate: true }, other],
