@@ -95,6 +95,11 @@ export const commandGroups: Readonly<Record<string, readonly Row[]>> = {
     load: async () => (await import("../features/buckets/cli/mount.ts")).unmountCommand,
   }],
   "Access control": [{
+    name: "domain",
+    synonyms: ["domains", "https"],
+    help: "give a site a host name with HTTPS, at all servers",
+    load: async () => (await import("./access/domain.ts")).domainCommand,
+  }, {
     name: "site",
     help: "let visitors read the site folder, and nothing else",
     load: async () => (await import("./access/site.ts")).siteCommand,

@@ -43,7 +43,7 @@ export const problemKinds = [
   "flags",
   "certificate",
   "domain",
-  "authority",
+  "listen",
   "port",
   "webhook",
   "unwatched",

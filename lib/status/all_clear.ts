@@ -31,7 +31,7 @@ const ofServer: Readonly<Record<string, (server: Holding) => string>> = {
   clock: ({ name }) => `The clock of ${name} agrees with the others again`,
   apart: ({ name }) => `${name} reaches the other servers again`,
   flags: ({ name }) => `${name} has its flags again`,
-  domain: ({ name }) => `${name} now serves the domains of the other servers, too`,
+  listen: ({ name }) => `${name} has opened its ports for the domains`,
   port: ({ name }) => `${name} has its usual port again`,
   webhook: ({ name }) => `The webhook of ${name} accepts messages again`,
   unwatched: ({ name }) => `Another server now watches ${name}`,
@@ -44,7 +44,7 @@ const ofRing: Readonly<Record<string, string>> = {
   merge: "A problem from the deploys of a partition is solved",
   copies: "Enough servers are live again",
   certificate: "No certificate is missing or overdue any more",
-  authority: "The servers name the same certificate authority again",
+  domain: "A problem with a domain is solved",
   behind: "The servers have the same files again",
 } satisfies { [Kind in ProblemKind]?: string };
 

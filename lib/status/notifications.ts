@@ -37,7 +37,7 @@ const lastingTimes: Readonly<Record<string, number>> = {
   copies: 10,
   apart: 10,
   certificate: 10,
-  authority: 10,
+  listen: 10,
   unwatched: 10,
   room: 10,
   webhook: 20,

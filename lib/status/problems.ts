@@ -3,6 +3,7 @@ import type { Health, Holding, Problem } from "../protocol/requests.ts";
 import { countText } from "../runtime/counts.ts";
 import type { State } from "./state.ts";
 import { formatMoment } from "./units.ts";
+import type { SiteSettings } from "../protocol/internal_files/sites.ts";
 
 /** The most servers whose states one sentence names. */
 const namedMax = 3;
@@ -21,8 +22,11 @@ const urgentKinds: readonly string[] = [
   "certificate",
 ];
 
-/** The lasting flags about visitors. A hidden server needs none, as the internet cannot reach it. */
-const visitorFlags = /^(domain|agree|email|acme(-ca)?|hsts|http2|http-ip|.*-port|.*-url)$/;
+/** The lasting flags that reach all servers through the ring. */
+const domainFlags = /^(domain|agree|email|acme(-ca)?)$/;
+
+/** Those about visitors. A hidden server needs none, as the internet cannot reach it. */
+const visitorFlags = /^(hsts|http2|http-ip|.*-port|.*-url)$/;
 
 /**
  * A problem without its names, which others must not read.
@@ -70,22 +74,24 @@ export function startStep({ isLocal }: { readonly isLocal: boolean }): string {
     : "Check that its machine is on and online, and start the server again. For a service: `sudo systemctl start ring`";
 }
 
-/** A sentence with the lasting flags that other servers have, and the server `self` lacks; none if there are none. */
-export function describeOthersFlags({ servers }: Health, self: string, { isHidden = false } = {}): string[] {
-  const flagsOf = ({ flags = [], domains = [] }: Holding) => {
-    const names = flags.filter((name) => !isHidden || !visitorFlags.test(name));
-    const sites = (names.includes("domain") ? domains : []).flatMap(({ url, folder }) => {
-      // Each server has its own IP address.
-      const name = /^https:\/\/([\w.-]*[a-z][\w-]*)[:/]/.exec(url)?.[1];
-      return name === undefined ? [] : [`domain ${name}=${folder}`];
-    });
-    return [...names.filter((name) => name !== "domain" || sites.length === 0), ...sites].map((name) => `--${name}`);
-  };
-  const own = servers.filter(({ id }) => id === self).flatMap((one) => [
-    ...flagsOf(one),
-    ...one.flags?.map((name) => `--${name}`) ?? [],
-  ]);
-  const lacked = [...new Set(servers.flatMap(flagsOf))].filter((flag) => !own.includes(flag));
+/**
+ * A sentence with the lasting flags that other servers have, and the server `self` lacks; none if there are none.
+ * `stored` are the settings of the site folder that the ring has.
+ */
+export function describeOthersFlags(
+  { servers }: Health,
+  self: string,
+  { isHidden = false, stored = {} }: { readonly isHidden?: boolean; readonly stored?: SiteSettings | undefined } = {},
+): string[] {
+  const inRing = new Map<string, unknown>([["spa", stored.spa], ["no-clean-urls", stored.cleanUrls], [
+    "cache-control",
+    stored.cacheControl,
+  ]]);
+  const own = servers.find(({ id }) => id === self)?.flags ?? [];
+  const lacked = [...new Set(servers.flatMap(({ flags = [] }) => flags))]
+    .filter((name) => !own.includes(name) && inRing.get(name) === undefined)
+    .filter((name) => !domainFlags.test(name) && !(isHidden && visitorFlags.test(name)))
+    .map((name) => `--${name}`);
   return lacked.length === 0 ? [] : [`Other servers have flags that this one lacks: ${lacked.join(", ")}`];
 }
 

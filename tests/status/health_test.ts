@@ -69,15 +69,9 @@ const cases: readonly (readonly [Difference, string, string, number | undefined]
     2,
   ],
   [
-    { condition: { since, missingDomains: [{ name: "b.org", folder: "b/", isRefused: true, since: 1 }] } },
-    "domain",
-    "b:4043 lacks --domain b.org=b/, which another server has",
-    2,
-  ],
-  [
-    { condition: { since, authorityConflict: { names: ["a.org"], servers: [{ id: "b", host: "ca.test" }] } } },
-    "authority",
-    "The servers name different certificate authorities for a.org",
+    { condition: { since, closedPort: { port: 443, cause: "taken" } } },
+    "listen",
+    "b:4043 cannot open port 443 for the ring's domains",
     2,
   ],
   [{ condition: { since, port: { usual: 8043, used: 8044 } } }, "port", "b:4043 uses port 8044 instead of 8043", 2],
@@ -102,7 +96,7 @@ Deno.test("each fact of a server is one problem, with a risk and something to do
     assertEquals([health.problems.map((one) => [one.kind, one.title]), health.copies], [[[kind, title]], copies]);
     assert(health.problems.every(({ risk, steps }) => risk.endsWith(".") && steps.length > 0), title);
   }
-  const testedElsewhere = ["closed", "headers", "merge", "unserved", "unsaved"];
+  const testedElsewhere = ["closed", "domain", "headers", "merge", "unserved", "unsaved"];
   const played = new Set([...cases.map(([, kind]) => kind), "backup", "mirror", "unwatched", ...testedElsewhere]);
   assertEquals(played, new Set(problemKinds));
 });

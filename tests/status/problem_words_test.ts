@@ -34,8 +34,7 @@ const conditions: readonly Partial<Condition>[] = [
   { certificate: { hosts: "a.org", failure: "No route" } },
   { certificate: { hosts: "a.org", until: 0, failure: "Refused", cause: "authority" } },
   { certificate: { hosts: "a.org", until: now + dayMs } },
-  { missingDomains: [{ name: "a.org", folder: "a/", since: 0, isRefused: true }] },
-  { authorityConflict: { names: ["a.org"], servers: [{ id: "a", host: "ca.example" }] } },
+  ...(["taken", "forbidden", "other"] as const).map((cause) => ({ closedPort: { port: 443, cause } })),
   { port: { usual: 8043, used: 8044 } },
   { webhook: { state: "failing", failure: "status 404" } },
   { room: { freeBytes: 1, bytesInAll: 1000 } },
@@ -79,6 +78,7 @@ function allProblems(): Problem[] {
     healthWith({ a: { without: "a" }, b: { without: "a" } }),
     healthWith({ a, b: {} }, { areDifferent: true }),
     healthWith({ a }, { mixedSites: [{ folder: "www/", since: 0 }], lockedFiles: [{ name: "a", stamp: stampZero }] }),
+    healthWith({ a }, { domains: [{ name: "a.org", folder: "a/", isClosed: true }] }),
     healthWith({ a }, { flawedHeaders: [{ name: "_headers", since: 0, reason: "line 1", closesAll: true }] }),
     ...[{}, { state: "stuck", stuckCount: 1 } as const, { folderGoneAt: 0 }, { secretMark: "old" }].map((fields) =>
       healthWith({ a }, { now, mirrors: [{ ...mirror, ...fields }], secretMarks: ["new"] })
@@ -111,7 +111,9 @@ Deno.test("a server that is too old is to be upgraded, and not forgotten", () =>
 Deno.test("a command for a service is advised only on the condition that there is one", () => {
   const gone = healthWith({ a: {}, b: { status: "dead", goneSince: 0 } }, { now }).problems;
   const steps = [...allProblems(), ...gone].flatMap(({ steps }) => steps);
-  const forServices = steps.filter((step) => /systemctl|journalctl|ring service/.test(step));
+  const forServices = steps.filter((step) => /systemctl|journalctl|ring service/.test(step))
+    // This step makes one.
+    .filter((step) => !step.startsWith("Run the server as a service"));
   assert(forServices.length > 10);
   for (const step of forServices) assertMatch(step, /(For|If it is) a service\b[^`]*`[^`]+`$/);
 });

@@ -8,7 +8,10 @@ import { stampZero } from "../../lib/ring/stamp.ts";
 /** The differences of a server from one that is alive, and has all 600 files. */
 export interface Difference extends
   Partial<
-    Pick<StatusAnswer, "members" | "files" | "bytes" | "readOnly" | "condition" | "dropped" | "isPartial" | "rotates">
+    Pick<
+      StatusAnswer,
+      "members" | "files" | "bytes" | "readOnly" | "condition" | "dropped" | "isPartial" | "rotates" | "sites"
+    >
   > {
   readonly status?: ListedMember["status"];
   readonly completeness?: Partial<CompletenessReport>;

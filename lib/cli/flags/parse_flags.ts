@@ -121,6 +121,11 @@ export class GivenFlags {
     return new GivenFlags(this.#table, new Map([...this.#values, ...added]), sources);
   }
 
+  /** The same flags, with other values for one of them. */
+  withValue(name: string, texts: readonly string[]): GivenFlags {
+    return new GivenFlags(this.#table, new Map(this.#values).set(name, texts), this.#sources);
+  }
+
   /** The URLs that stand for files or folders of the ring. */
   get urls(): readonly string[] {
     return this.#inRing.flatMap(({ name }) => this.#values.get(name) ?? []).filter((text) =>

@@ -4,6 +4,8 @@
  * A new value or `--no-NAME` ends one. So does the end of a flag that it needs, and a flag that excludes it, as
  * `--tls-cert` excludes `--domain`. `--no-http` only suspends flags, as the next start may serve HTTP again.
  *
+ * No host name is dropped by mistake: a new `--domain` adds to the former names, and even a service remembers them.
+ *
  * If the saved flags are damaged, the server **assumes** those whose end could lose data. They last and end like others.
  */
 import { printable } from "../../protocol/records/name.ts";
@@ -13,17 +15,12 @@ import { LocalError } from "../../sync/local_error.ts";
 import { UsageError } from "../errors.ts";
 import { type Flag, flagsOf, type GivenFlags, oppositeOf, parseFlags } from "../flags/parse_flags.ts";
 import type { Variables } from "../flags/variables.ts";
-import { followAddress } from "./address_domains.ts";
-import {
-  domainNameIn,
-  keepVersionsDaysMax,
-  lastingRows,
-  readServerFlags,
-  type ServeCommand,
-  serverFlags,
-} from "./server_flags.ts";
+import { followAddress, joinDomains } from "./address_domains.ts";
+import { keepVersionsDaysMax, lastingRows, readServerFlags, type ServeCommand, serverFlags } from "./server_flags.ts";
+import { domainNameIn } from "../flags/site_values.ts";
 import { readSettings } from "../connection/server_folder.ts";
 import { findHome } from "./server_home.ts";
+import { isIP } from "node:net";
 
 const assumedRetention: readonly LastingFlag[] = ["keep-versions", "keep-at-least"]
   .map((name) => ({ name, texts: [`${keepVersionsDaysMax}d`], isAssumed: true }));
@@ -32,13 +29,11 @@ const assumedAppendOnly: LastingFlag = { name: "append-only", texts: [], isAssum
 /** A command, and the flags that it has from the last start. */
 export interface RememberingCommand extends ServeCommand {
   readonly remembered: readonly LastingFlag[];
-  /** The domains of the last start that a new `--domain` leaves out. */
-  readonly droppedDomains: readonly string[];
 }
 
 /**
  * Reads the flags of `ring server`. `isComplete` if they are the settings of a service or a container: these remember
- * only a long retention.
+ * only a long retention, and their host names.
  *
  * @throws {UsageError} if the flags are not valid.
  * @throws {ServerError} if the flags of the last start cannot be read, and the command has none of its own.
@@ -51,18 +46,23 @@ export function readWithRemembered(
   const { folder } = findHome(bare) ?? {};
   const { recorded = [], ...damage } = folder === undefined ? {} : readRecorded(folder, { given, isComplete });
   const kept = folder === undefined ? [] : findKept(given, { folder, command: bare, recorded });
-  const [former = [], present] = [recorded.find(({ name }) => name === "domain"), given.value("domain")]
-    .map((flag) => flag?.texts.map(domainNameIn));
-  const droppedDomains = former.filter((name) => present?.includes(name) === false);
   const remembered = kept.filter(({ name }) => !isExcludedBy("no-http", { name, given }));
   try {
-    const command = readServerFlags(given.withRemembered(remembered), variables);
+    const others = folder === undefined ? [] : findKept(given.without(["domain"]), { folder, command: bare, recorded });
+    const former = others.find(({ name }) => name === "domain")?.texts ?? [];
+    const command = readServerFlags(withFormerDomains(given, former).withRemembered(remembered), variables);
     const own = command.lastingFlags.filter(({ name }) => given.has(name));
     const options = { ...command.options, ...damage };
-    return { ...command, options, lastingFlags: [...own, ...kept], remembered, droppedDomains };
+    return { ...command, options, lastingFlags: [...own, ...kept], remembered };
   } catch (error) {
     throw explainRemembered(error, remembered);
   }
+}
+
+/** Adds the former values of `--domain` to a new one. */
+function withFormerDomains(given: GivenFlags, former: readonly string[]): GivenFlags {
+  const texts = given.value("domain")?.texts;
+  return texts === undefined ? given : given.withValue("domain", joinDomains(former, texts));
 }
 
 /** The recorded flags that a command neither replaces nor ends. */
@@ -94,12 +94,24 @@ function readRecorded(
   { given, isComplete }: { readonly given: GivenFlags; readonly isComplete: boolean },
 ): { readonly recorded: readonly LastingFlag[]; readonly hasDamagedFlags?: true } {
   try {
-    return { recorded: readValid(folder, { onlyRetention: isComplete }) };
+    if (!isComplete) return { recorded: readValid(folder, { onlyRetention: false }) };
+    return { recorded: [...readValid(folder, { onlyRetention: true }), ...readHostNames(folder, given)] };
   } catch (error) {
     const hasFlags = given.has("ip") || lastingRows.some(({ name }) => given.has(name) || given.ends(name));
     if (!(error instanceof ServerError) || !(isComplete || hasFlags)) throw error;
     return { recorded: [...isComplete ? [] : [assumedAppendOnly], ...assumedRetention], hasDamagedFlags: true };
   }
+}
+
+/**
+ * The host names of a service's last start, with their authority if the settings no longer have `--domain`. So the
+ * owner can tidy that away, and no port moves. An IP address ends with its line.
+ */
+function readHostNames(folder: string, given: GivenFlags): readonly LastingFlag[] {
+  const flags = readLastingFlags(folder);
+  const texts = flags.find(({ name }) => name === "domain")?.texts.filter((text) => !isIP(domainNameIn(text))) ?? [];
+  const ofAuthority = given.has("domain") ? [] : flags.filter(({ name }) => rowOf(name)?.needs?.includes("domain"));
+  return texts.length === 0 ? [] : [{ name: "domain", texts }, ...ofAuthority];
 }
 
 /** As {@linkcode readLastingFlags}, but an unknown name or an invalid value is damage, too. */

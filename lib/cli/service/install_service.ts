@@ -18,7 +18,6 @@ import type { StatusAnswer, WebhookState } from "../../protocol/requests.ts";
 import { isHidden } from "../../ring/address.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { readVariable } from "../../runtime/permissions.ts";
-import { mayAsk } from "../../runtime/question.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
 import { type LastingFlag, ServerError } from "../../server/options.ts";
 import { describeFlags, readLastingFlags } from "../../server/start/lasting_flags.ts";
@@ -32,11 +31,10 @@ import { describeFailure } from "../failure.ts";
 import { flagsOf, parseFlags } from "../flags/parse_flags.ts";
 import { variableOf } from "../flags/variables.ts";
 import { verdictLines } from "../members/health.ts";
-import { followAddress } from "../server/address_domains.ts";
+import { followAddress, joinDomains } from "../server/address_domains.ts";
 import { isNewcomer, parseServerCommand, serverFlags } from "../server/server_flags.ts";
 import { isServerFolder, readServiceSettings, readSettings } from "../connection/server_folder.ts";
 import { assertNoDataLeft, dataFolderOf, unlessUnreadable } from "../server/service_data.ts";
-import { chooseDomains } from "./former_domains.ts";
 import { checkFiles, textsOf, writtenFolders } from "./service_flags.ts";
 import { assertSystemd, execute, type Files, isPackaged, packagedProgram, systemctl, writeFiles } from "./systemctl.ts";
 import { fixedUnit, foldersDropIn, settingsFile, unitFolder } from "./systemd_units.ts";
@@ -54,6 +52,9 @@ const certificateMsMax = 60_000;
 const pauseMs = 500;
 const timeoutMs = 10_000;
 
+/** The flags that outlast their lines in the settings: the server remembers them, or the ring has them. */
+const outlastingFlags = /^(keep-.*|domain|spa|no-clean-urls|cache-control)$/;
+
 /**
  * Installs and starts the service with these flags of `ring server`.
  *
@@ -65,7 +66,7 @@ export async function installServer(
 ): Promise<void> {
   assertSystemd();
   const before: Files = new Map([settingsFile, unitFile, dropInFile].map((path) => [path, readPrivateFile(path)]));
-  const { settings, warning } = chooseSettings(before.get(settingsFile) ?? "", args);
+  const settings = chooseSettings(before.get(settingsFile) ?? "", args);
   const variables = parseSettings(settings);
   const command = parseServerCommand([], (name) => variables.get(name));
   assertNoFlagLost(before.get(unitFile) ?? "", variables);
@@ -88,7 +89,8 @@ export async function installServer(
   const data = dataFolderOf(command);
   const kept = findRecorded(data, { onlyRetention: true }).filter(({ name }) => !variables.has(variableOf(name)));
   const ended = findRecorded(data).filter(({ name }) =>
-    ![...command.lastingFlags, ...kept].some((flag) => flag.name === name)
+    ![...command.lastingFlags, ...kept].some((flag) => flag.name === name) &&
+    (!outlastingFlags.test(name) || name.startsWith("keep-") || command.options.endedFlags?.includes(name))
   );
   const startedAt = Math.floor(Date.now() / 1000);
   writeFiles(after);
@@ -103,11 +105,10 @@ export async function installServer(
     const print = (line: string) => context.printExactly(line);
     print(`the service runs with the settings in ${settingsFile}; sudo ring status shows its ring`);
     if (ended.length > 0) print(`it no longer has ${printable(describeFlags(ended))}`);
-    if (warning !== undefined) context.warn(warning);
     return await printServiceHealth(print, {
       hasJoined,
       testsWebhook: args.some((word) => /^--?notify(=|$)/.test(word)),
-      hasDomain: variables.has(variableOf("domain")),
+      hasDomain: command.authority !== undefined,
       tls: command.tls,
     });
   }
@@ -122,10 +123,9 @@ export async function installServer(
 }
 
 /**
- * Merges the flags into the saved settings, with the former domains that the user wants to keep. A saved domain that
- * is the server's address follows that address.
+ * Merges the flags into the saved settings, with the former domains. A saved domain that is the server's address follows that address.
  */
-export function chooseSettings(saved: string, args: readonly string[]) {
+export function chooseSettings(saved: string, args: readonly string[]): string {
   const place = { folder: Deno.cwd(), variables: readVariable };
   const merged = mergeSettings(saved, { ...place, args });
   const variables = parseSettings(merged);
@@ -140,14 +140,16 @@ export function chooseSettings(saved: string, args: readonly string[]) {
   const given = isNamed ? domainsIn(merged) : followAddress(domainsIn(merged), { before, after });
   // The server may have run by hand, or from a printed unit. If no domain is left, the installation names these.
   const noted = given.length === 0 ? [] : findRecorded(data).find(({ name }) => name === "domain")?.texts ?? [];
-  const former = [...noted, ...domainsIn(saved)];
-  const { domains, warning } = chooseDomains(given, { former, canAsk: mayAsk() });
-  const flags = domains.map((text) => `--domain=${text}`);
-  return { settings: mergeSettings(merged, { ...place, args: flags, variables: () => undefined }), warning };
+  const domains = given.length === 0 ? [] : joinDomains([...noted, ...domainsIn(saved)], given);
+  return mergeSettings(merged, {
+    ...place,
+    args: domains.map((text) => `--domain=${text}`),
+    variables: () => undefined,
+  });
 }
 
 function domainsIn(settings: string): readonly string[] {
-  return parseSettings(settings).get(variableOf("domain"))?.match(/\S+/g) ?? [];
+  return parseSettings(settings).get(variableOf("domain"))?.replace(/^false$/, "").match(/\S+/g) ?? [];
 }
 
 /** The lasting flags of the server's last start. The settings replace them, so a damaged file does not matter. */
@@ -184,8 +186,7 @@ export function mergeSettings(
       );
     }
     values.set(variableOf(flag.name), texts && (flag.value ? texts.join(" ") : texts.length > 0 ? "2" : "true"));
-    // Even a service remembers a retention that its settings do not end.
-    if (given.ends(flag.name) && flag.name.startsWith("keep-")) values.set(variableOf(flag.name), "false");
+    if (given.ends(flag.name) && outlastingFlags.test(flag.name)) values.set(variableOf(flag.name), "false");
   }
   // systemd would take a byte order mark for a part of the first name.
   const kept = text.replace(/^\uFEFF/, "").split("\n").filter((line) =>

@@ -193,6 +193,7 @@ export function serviceUnit(
   // `--join` and `--domain` imply `--public`. Adds it, so that the unit still works if the user removes them later.
   const isPublic = given.has("join") || given.has("domain");
   if (isPublic && !given.has(publicFlag.name)) words.push(`--${publicFlag.name}`);
+  // On macOS only root can listen on an address of the machine with a port below 1024.
   const ports = [port, web?.port, web?.ringHttpPort, web?.plainPort];
   const needsPrivilege = given.has("domain") ||
     ports.some((port = unprivilegedPortMin) => port > 0 && port < unprivilegedPortMin);
@@ -205,21 +206,18 @@ export function serviceUnit(
     ...optional("secretFile", secretFile),
     words: [program, "server", ...words],
     ...writtenFolders(command, folder),
-    needsPrivilege,
   };
   if (data !== "memory") assertSystemStores(systemOf(os));
   if (os === "windows") {
     return windowsTask({ name: "ring", words: service.words, folder }, variables);
   }
-  return os === "darwin" ? launchdList(service, user) : flaggedUnit(service);
+  return os === "darwin" ? launchdList(service, needsPrivilege ? "root" : user) : flaggedUnit(service);
 }
 
-/** On macOS only root can listen on an address of the machine with a port below 1024. */
-function launchdList({ secretFile, needsPrivilege, ...service }: FlaggedServer, owner: string): string {
+function launchdList({ secretFile, ...service }: FlaggedServer, user: string): string {
   // launchd reads no variables from files.
   const shell = secretFile === undefined ? [] : ["/bin/sh", "-c", 'set -a; . "$0"; exec "$@"', secretFile];
   const words = [...shell, ...service.words];
-  const user = needsPrivilege ? "root" : owner;
   const folder = serviceFolderOf("darwin");
   const string = (text: string) => `<string>${escapeXml(text)}</string>`;
   return `\

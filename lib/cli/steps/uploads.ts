@@ -34,6 +34,7 @@ import { joined, only } from "../../sync/shared_lists.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { describeFailure, exitCodeFor, type Failure, failureJson } from "../failure.ts";
 import { Tally } from "./tally.ts";
+import { isSiteMark } from "../../protocol/internal_files/privacy.ts";
 
 /** Options of `send`, and the local `path` for the report of an error. */
 type UploadOptions = Pick<SendOptions, "status" | "deploy" | "isBack" | "tags" | "needsAllFiles"> & {
@@ -122,7 +123,7 @@ export class Uploads {
     const isWhole = mode === "whole" && status !== undefined && canChange(status, steps);
     for await (const { step, answer } of this.#succeeded(results, { path, isWhole })) {
       if (isUpload(step)) this.#handlePut(step, answer);
-      else if (isDeletion(step)) {
+      else if (isDeletion(step) && !isSiteMark(step.name)) {
         this.deleted.push(step.name);
         context.print(`deleted ${step.name}`);
       }

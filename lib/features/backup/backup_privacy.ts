@@ -12,6 +12,8 @@ import { recordOfListed } from "../../protocol/change_list.ts";
 import {
   isPublished,
   isPublishedAlone,
+  isSiteMark,
+  linesOfMarks,
   linesOfPrivacy,
   privacyLines,
   privacyOf,
@@ -23,6 +25,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import { stampZero } from "../../ring/stamp.ts";
 import { LocalError } from "../../sync/local_error.ts";
 import type { BackedFile } from "../../sync/folder/backup_list.ts";
+import { findNotUpgraded } from "../../sync/ring_sites.ts";
 
 /** The records that stand for a privacy. A server with `--private` may not have stored them yet. */
 export function recordsOfPrivacy(privacy: Privacy): readonly FileRecord[] {
@@ -81,9 +84,10 @@ export function planRestoredPrivacy(
   const isEmpty = status.files === (status.site === undefined ? presentCount : 0) && !status.mounts?.length;
   if (mayClose && site !== undefined && isEmpty) {
     const remark = `Visitors read only ${published.join(" ")} now, as in the backup`;
-    const lines = site === status.site
-      ? published.flatMap((folder) => privacyLines(status, folder, "public-read"))
+    const all = site === status.site
+      ? [...published.flatMap((folder) => privacyLines(status, folder, "public-read")), ...linesOfMarks(before)]
       : linesOfPrivacy({ ...before, site });
+    const lines = all.filter(({ name }) => !isSiteMark(name) || findNotUpgraded(status).length === 0);
     return { lines, readersOf: () => undefined, remark };
   }
   const displaced = site !== undefined || status.site === undefined
@@ -113,7 +117,7 @@ export function planRestoredPrivacy(
     ? `A restore publishes no folders. To publish those that were public in the backup: ring public ${lost.join(" ")}`
     : undefined;
   return {
-    lines: closes ? linesOfPrivacy(before) : [],
+    lines: closes ? linesOfPrivacy({ isPrivate: true, published }) : [],
     readersOf: (file) =>
       isHidden(before, file) && !isHidden(after, file) ? { users: [], place: "", isPrivate: true } : undefined,
     remark,

@@ -62,6 +62,7 @@ export async function listRing(client: RingClient, known: readonly BackedFile[])
   const records = [
     ...await listRecords(client, "", { places, lost }),
     ...await collectFiles(client.list(internalNames.privacy)),
+    ...await collectFiles(client.list(internalNames.sites)),
   ];
   const names = new Set(records.map(({ name }) => name));
   const tombstones = await findTombstones(

@@ -163,7 +163,7 @@ function isAbove(folder: string, name: string): boolean {
 
 /** Whether a file of a backup is the one with this name, is in that folder, or belongs to one of these. */
 function belongsTo(name: string, file: BackedFile): boolean {
-  if (file.name.startsWith(internalNames.privacy)) return false;
+  if (file.name.startsWith(internalNames.privacy) || file.name.startsWith(internalNames.sites)) return false;
   if (name === "/") return true;
   const place = placeOf(file.name) ?? subjectOf(file.name).name;
   const isOfFolder = file.text !== undefined && `${place}/` === name;

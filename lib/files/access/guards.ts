@@ -72,12 +72,16 @@ export function readersAt(guard: Guard): Readers {
     : { users, place: closed, isPrivate: true };
 }
 
-/** Finds what protects a file by rules that are not those of a ring. `closed` is its nearest private folder. */
+/**
+ * Finds what protects a file by rules that are not those of a ring. `closed` is its nearest private folder.
+ * `site` is the site folder, if its passwords count last for this file in another one.
+ */
 export function guardAmong(
   name: string,
-  { headersIn, closed }: {
+  { headersIn, closed, site }: {
     readonly headersIn: (folder: string) => SiteHeaders | "damaged" | undefined;
     readonly closed: string | undefined;
+    readonly site?: string | undefined;
   },
 ): Guard | undefined {
   const headersAt = (folder: string) => {
@@ -85,7 +89,12 @@ export function guardAmong(
     return headers === "damaged" ? unreadable : headers;
   };
   const find = ({ folder, path }: Place) => protectionIn(headersAt(folder), path);
-  return nearer(search(name, find) ?? searchBeside(name, { find, headersIn: headersAt }), closed);
+  const findAtSite = ({ folder, path }: Place) => folder === "" && site ? find({ folder: site, path }) : undefined;
+  const [own, atSite] = [search(name, find), search(name, findAtSite)];
+  const inherited = atSite && site ? { ...atSite, site } : undefined;
+  const found = [own, inherited].find((guard) => guard && fallbackOf(guard.protection) === undefined) ?? own ??
+    inherited;
+  return nearer(found ?? searchBeside(name, { find, headersIn: headersAt }), closed);
 }
 
 /** The folder whose start page a file may be: `members/` for `members.html`, as Astro and Next write it. */

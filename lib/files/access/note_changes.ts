@@ -1,5 +1,5 @@
 /** Gives a write the facts and the notes that keep passwords through a merge (`password_notes.ts`). */
-import { isPublished } from "../../protocol/internal_files/privacy.ts";
+import { inheritingFolders, isPublished } from "../../protocol/internal_files/privacy.ts";
 import { factOf, type PasswordRule, withFacts } from "../../protocol/records/facts.ts";
 import { folderAbove, isHeadersFile, isInternalFile, toName } from "../../protocol/records/name.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
@@ -14,6 +14,7 @@ import { type Guard, usersOf } from "./guards.ts";
 import { isTooLong } from "./permission.ts";
 import { rulesAfter } from "./readers.ts";
 import type { SiteRules } from "./site_rules.ts";
+import { fixedStartOf, rulePathOf } from "../site/path_table.ts";
 
 /** A write that was accepted. */
 interface Accepted {
@@ -93,12 +94,25 @@ async function findChangedRules(
     const left = dropped.size === 0 ? [] : await findLeftOpen(folder, write, lines);
     for (const path of [...left, ...now.open.difference(old.open)]) states.set(path, "opened");
   }
-  const { site } = write.backend.privacy.now;
+  const privacy = write.backend.privacy.now;
   const rules = [...states].map(([path, state]) => ({ folder, path, state }));
-  // The `_headers` of the site also counts for the other published folders.
-  const hasOthers = folder === site && (write.backend.privacy.now.published ?? []).length > 1;
-  const forOthers = hasOthers ? rules.filter(({ state }) => state === "opened") : [];
-  return [...rules, ...forOthers.map((rule) => ({ ...rule, folder: "" }))];
+  const opened = folder === privacy.site ? rules.filter(({ state }) => state === "opened") : [];
+  return [
+    ...rules,
+    ...opened.flatMap((rule) => pathsInOthers(rule.path, privacy).map((path) => ({ ...rule, path, folder: "" }))),
+  ];
+}
+
+/** The paths that a rule of the site folder has in the other folders for which it counts. */
+function pathsInOthers(path: string, privacy: Privacy): readonly string[] {
+  const [others, start] = [inheritingFolders(privacy), fixedStartOf(path)];
+  if (others.length === 0) return [];
+  if (!privacy.apart?.some((folder) => folder.startsWith(start) || start.startsWith(folder))) return [path];
+  // The first wildcard stands for the name of a folder, or for its end. `*` may also go on inside the folder.
+  const [, splat, rest = ""] = /^\/(?:[^/*]*(\*)|:\w+)(.*)/s.exec(path) ?? [];
+  const inner = [...splat ? [`/*${rest}`] : [], ...rest.startsWith("/") ? [rest] : []];
+  return others.filter((folder) => folder.startsWith(start))
+    .flatMap((folder) => inner.map((one) => rulePathOf(folder.slice(0, -1)) + one));
 }
 
 /** The paths of the rules that end, although files stay in their places. */

@@ -27,6 +27,7 @@ import { withPutBy } from "./put_by.ts";
 import type { ReaderFinder } from "./readers.ts";
 import { findClosedMeanwhile, planInSite } from "./site_folder.ts";
 import { Write, type Writes } from "./write_intent.ts";
+import { withPrivacy } from "../view.ts";
 
 /** A change, and the state that decides about it. */
 export interface Change {
@@ -77,12 +78,16 @@ export async function planChange(backend: Files, change: Change): Promise<Planne
   }
   const ofFiles: Writes = () => writes().filter(({ line: { name } }) => placeOf(name) === name);
   const marks = [...lines.filter((_, index) => byIndex[index]?.acl !== undefined), ...rest.added];
+  // The same change may end the mark `apart`, and so give its files the passwords of the site folder.
+  const { now, now: { apart = [] } } = backend.privacy;
+  const staying = apart.filter((folder) => privacy.apart?.includes(folder));
+  const ruled = staying.length === apart.length ? backend : withPrivacy(backend, { ...now, apart: staying });
   const refusal = currentRequester()?.isMerge
     ? undefined
     : privacy.site !== undefined && backend.privacy.now.site === undefined
     ? await findClosedMeanwhile(backend, change)
-    : await findSuspect(backend, { ...change, writes: ofFiles, marks, before: finder.rules }) ??
-      await findLostPassword(backend, {
+    : await findSuspect(ruled, { ...change, writes: ofFiles, marks, before: finder.rules }) ??
+      await findLostPassword(ruled, {
         writes: ofFiles,
         newest,
         marks,
@@ -90,7 +95,7 @@ export async function planChange(backend: Files, change: Change): Promise<Planne
         isSingle: single !== undefined,
       });
   if (refusal !== undefined) return refusal;
-  const rules = await notePasswords(lines, { backend, asked: files, privacy, before: finder.rules, newest });
+  const rules = await notePasswords(lines, { backend: ruled, asked: files, privacy, before: finder.rules, newest });
   return { ...rest, files: lines, rules };
 }
 

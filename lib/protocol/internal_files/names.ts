@@ -83,6 +83,8 @@ const table = {
   certificates: { prefix: "_ring/certificates/", about: "ring", guard: "fixed" },
   /** The domains of each server, named by its ID (`lib/server/domains/ring_domains.ts`). */
   domains: { prefix: "_ring/certificates/servers/", about: "ring", guard: "fixed" },
+  /** The host names and the settings of the sites (`sites.ts`). */
+  sites: { prefix: "_ring/notices/sites/", about: "ring" },
   /** The last deploys (`lib/server/backend/changes/deploys.ts`). */
   deploys: { prefix: "_ring/notices/deploys.json", about: "ring" },
   /** A file for each deploy of a site, and for each name of a preview (`deploy_records.ts` and `preview_names.ts` there). */

@@ -8,6 +8,8 @@
  * - A publication, such as `folders/www`, exempts one place. It counts only if it is not older than `all`.
  * - `site/www` gives the ring a site folder. Such a ring is private, and publishes only whole top folders. It has the
  *   other two records as well, so a reader of only those finds it closed.
+ * - `apart/shop` says that no password of the site folder counts for `shop/`, and `named-only/shop` that only its own
+ *   domains show it. Without these **marks**, a published folder is a part of the first site.
  * - `root` says that the owner has chosen the site `/`, so that no server gives the empty ring a site folder.
  *
  * With a site folder, {@linkcode isPublished} and the passwords of `_headers` are all that decides about visitors.
@@ -18,7 +20,7 @@
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import { stampLast } from "../../ring/stamp.ts";
 import { type Acl, factOf, withFacts } from "../records/facts.ts";
-import { isWithin, quoteText, toName } from "../records/name.ts";
+import { isWithin, quoteText, toName, topOf } from "../records/name.ts";
 import type { ListedFile, Privacy } from "../requests.ts";
 import { internalNames } from "./names.ts";
 
@@ -31,6 +33,10 @@ export const rootSiteName = `${internalNames.privacy}root`;
 const publishedFolders = `${internalNames.privacy}folders/`;
 const publishedFiles = `${internalNames.privacy}files/`;
 const siteFolders = `${internalNames.privacy}site/`;
+
+export const siteMarks = ["apart", "namedOnly"] as const;
+export type SiteMark = typeof siteMarks[number];
+const markFolders = { apart: `${internalNames.privacy}apart/`, namedOnly: `${internalNames.privacy}named-only/` };
 
 /** How many folders and files can be published one by one. */
 export const publishedMax = 200;
@@ -55,6 +61,23 @@ export function siteNameOf(folder: string): string {
 /** The folder that a record makes the ring's site; `undefined` for other names. */
 export function siteFolderOf(name: string): string | undefined {
   return name.startsWith(siteFolders) ? `${name.slice(siteFolders.length)}/` : undefined;
+}
+
+/** The name of the record that gives a top folder a mark. */
+export function markNameOf(mark: SiteMark, folder: string): string {
+  return markFolders[mark] + folder.slice(0, -1);
+}
+
+/** The folder that a record gives a mark; `undefined` for other names. */
+function markedFolderOf(mark: SiteMark, name: string): string | undefined {
+  return name.startsWith(markFolders[mark]) ? `${name.slice(markFolders[mark].length)}/` : undefined;
+}
+
+/** The lines of the marks that the `chosen` folders have. */
+export function linesOfMarks(privacy: Privacy, chosen = (_folder: string) => true): readonly ListedFile[] {
+  return siteMarks.flatMap((mark) =>
+    privacy[mark]?.filter(chosen).map((one) => emptyFile(markNameOf(mark, one))) ?? []
+  );
 }
 
 /** Whether a place is a folder at the top of the ring. */
@@ -83,7 +106,11 @@ export function privacyOf(records: readonly PrivacyRecord[]): Privacy {
   const common = { isPrivate: true, ...(carried.length > 0 && { carried }) } as const;
   if (site === undefined) return { ...common, published: published.slice(0, publishedMax) };
   const folders = new Set([site, ...published.filter(isTopFolder)]);
-  return { ...common, published: [...folders].slice(0, publishedMax), site };
+  const marks = siteMarks.flatMap((mark) => {
+    const marked = files.flatMap(({ name }) => markedFolderOf(mark, name) ?? []);
+    return marked.length === 0 ? [] : [[mark, marked] as const];
+  });
+  return { ...common, published: [...folders].slice(0, publishedMax), site, ...Object.fromEntries(marks) };
 }
 
 /** The privacy after a change with these lines. */
@@ -105,10 +132,37 @@ export function privacyAfter(privacy: Privacy, lines: readonly ListedFile[]): Pr
  * Whether the ring's privacy lets visitors read a file or a folder: the ring is public, or the name is in a published
  * folder. A private folder or a password can still protect it.
  */
-export function isPublished({ isPrivate, published = [] }: Privacy, name: string): boolean {
+export function isPublished({ isPrivate, published = [], site }: Privacy, name: string): boolean {
   if (!isPrivate) return true;
+  if (site !== undefined) return hasTopOf(published, name);
   const normal = toName(name);
   return published.some((place) => place.endsWith("/") && normal.startsWith(place));
+}
+
+/** Whether a name is in another published folder, for which the passwords of the site folder count, too. */
+export function inheritsPasswords(privacy: Privacy, name: string): boolean {
+  const { site, apart } = privacy;
+  return site !== undefined && !name.startsWith(site) && isPublished(privacy, name) &&
+    !(apart && hasTopOf(apart, name));
+}
+
+/** The other published folders for which they count. */
+export function inheritingFolders(privacy: Privacy): readonly string[] {
+  return privacy.published?.filter((folder) => inheritsPasswords(privacy, folder)) ?? [];
+}
+
+/** Whether a name is in another published folder, which the address of the site folder shows under its name. */
+export function isBelowSite(privacy: Privacy, name: string): boolean {
+  const { site, namedOnly } = privacy;
+  return site !== undefined && !name.startsWith(site) && isPublished(privacy, name) &&
+    !(namedOnly && hasTopOf(namedOnly, name));
+}
+
+/** The sets of lists of top folders, so that a request costs no more in a ring with many sites. */
+const folderSets = new WeakMap<readonly string[], ReadonlySet<string>>();
+
+function hasTopOf(folders: readonly string[], name: string): boolean {
+  return folderSets.getOrInsertComputed(folders, () => new Set(folders)).has(toName(topOf(name)));
 }
 
 /** Whether a name is in a folder that a rename or an undo has published (`lib/server/access/publications.ts`). */
@@ -153,16 +207,22 @@ export function endingLines({ published = [] }: Privacy, closed: readonly string
 }
 
 /** The lines that give a public ring this privacy. */
-export function linesOfPrivacy({ isPrivate, published = [], site }: Privacy): readonly ListedFile[] {
+export function linesOfPrivacy(privacy: Privacy): readonly ListedFile[] {
+  const { isPrivate, published = [], site } = privacy;
   if (!isPrivate) return [];
   const ofSite = site === undefined ? [] : [publicationOf(site), siteNameOf(site)];
-  return [...new Set([privateRingName, ...published.map(publicationOf), ...ofSite])].map(emptyFile);
+  const names = new Set([privateRingName, ...published.map(publicationOf), ...ofSite]);
+  return [...[...names].map(emptyFile), ...linesOfMarks(privacy)];
 }
 
 /** Whether a line of a change sets the ring's privacy. */
 export function isPrivacyLine({ name, sha256 = emptySha256 }: ListedFile): boolean {
   return name.startsWith(internalNames.privacy) && sha256 === emptySha256 &&
-    (name === privateRingName || (publishedPlaceOf(name) ?? siteFolderOf(name)) !== undefined);
+    (name === privateRingName || (publishedPlaceOf(name) ?? siteFolderOf(name)) !== undefined || isSiteMark(name));
+}
+
+export function isSiteMark(name: string): boolean {
+  return siteMarks.some((mark) => name.startsWith(markFolders[mark]));
 }
 
 /** The line of an empty internal file. */

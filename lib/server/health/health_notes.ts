@@ -48,7 +48,6 @@ const readNotes = objectOf(
     keptElsewhere: objectOf({ server: readKey, until: readDate }),
     sent: readSentLog,
     sites: listOf(readSite, entriesMax),
-    missingDomains: readDates,
   },
 );
 
@@ -76,8 +75,6 @@ export class HealthNotes implements Job {
   readonly retryMs = 30_000;
   /** When the lasting states of this server began, and when members were found gone, by their IDs. */
   readonly since = new Map<string, number>();
-  /** The domains of other servers that it lacks, each with the date on which it noticed that. */
-  readonly missingDomains = new Map<string, number>();
   /** The first port that the server has chosen for each purpose. */
   readonly ports = new Map<string, number>();
   /** By the IDs of the members. */
@@ -108,7 +105,6 @@ export class HealthNotes implements Job {
       const notes = readNotes(JSON.parse(text), "health.json");
       const { since, ports, lost, lostAt, dropped, rebuiltAt, sent = [], wasPrivate = false } = notes;
       for (const { key, at } of since) this.since.set(key, at);
-      for (const { key, at } of notes.missingDomains ?? []) this.missingDomains.set(key, at);
       for (const { key, port } of ports) this.ports.set(key, port);
       for (const { name, ...file } of lost) this.lost.set(name, file);
       for (const site of notes.sites ?? []) this.sites.set(site.server, site);
@@ -167,7 +163,6 @@ export class HealthNotes implements Job {
   run(): void {
     const notes = {
       since: [...this.since].slice(-entriesMax).map(([key, at]) => ({ key, at })),
-      missingDomains: [...this.missingDomains].map(([key, at]) => ({ key, at })),
       ports: [...this.ports].slice(-entriesMax).map(([key, port]) => ({ key, port })),
       lost: [...this.lost].map(([name, file]) => ({ name, ...file })),
       sites: [...this.sites.values()],

@@ -9,13 +9,16 @@
  *    old, {@linkcode findReasonToYield} decides which side stops.
  * 3. A newcomer that is too old is refused before it gets into the list.
  *
+ * In a ring with records of sites, the last release is too old as well: it would show one site at the name of another.
+ * It is then always the side that stops.
+ *
  * An old server is stopped with the REFUSE for a copied data folder (`Membership.handleCloneRejected`). It prints the
  * text and exits if the message has a longer uptime than its own, and otherwise answers with its own uptime.
  */
 import metadata from "../../../deno.json" with { type: "json" };
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { encodeFrame, isJsonObject, parseFields } from "../../protocol/wire/frame.ts";
-import { isTooOld, lastRelease, upgradeRefusal, upgradeRequest } from "../../protocol/wire/last_release.ts";
+import { hasGate, isTooOld, lastRelease, upgradeRefusal, upgradeRequest } from "../../protocol/wire/last_release.ts";
 import { isHidden, localAddressOf } from "../../ring/address.ts";
 import type { Host } from "../../ring/effects.ts";
 import { isLive, type Member, type MemberId } from "../../ring/membership/member.ts";
@@ -89,6 +92,7 @@ interface GateOptions {
   readonly driver: Pick<Host, "handle"> & { readonly members: Pick<MemberList, "all"> };
   /** The status of this server. */
   readonly status: () => StatusAnswer;
+  readonly hasSites: () => boolean;
   readonly onFatal: (error: ServerError) => void;
 }
 
@@ -130,6 +134,11 @@ export class Gate implements Job {
     return this.#tooOld.get(id);
   }
 
+  /** Whether a release cannot be in this ring. */
+  isTooOld(server: Pick<StatusAnswer, "version">): boolean {
+    return isTooOld(server) || (!hasGate(server) && this.#options.hasSites());
+  }
+
   /** Passes an input to the core, unless it is a message of a server that is too old. */
   handle(input: Input): void {
     if (input.type !== "message" || !this.#barred.has(input.message.from)) return this.#options.driver.handle(input);
@@ -145,7 +154,7 @@ export class Gate implements Job {
     const status = await askMember(dialler, { id: from, address });
     // The core reports a newcomer that cannot be reached.
     if (status === undefined) this.#silentNewcomer = from;
-    if (status === undefined || !isTooOld(status)) return undefined;
+    if (status === undefined || !this.isTooOld(status)) return undefined;
     const error = upgradeRequest(status, metadata.version);
     return { type: "REFUSE", from: self, to: from, intended: "", status: 403, error };
   }
@@ -192,7 +201,7 @@ export class Gate implements Job {
     const status = await this.#options.dialler.ask(address, { type: "STATUS" }, { stallMs: statusMsMax, signal });
     if (status?.type !== "STATUS" || status.id !== id) throw new Error("another server has answered, or none");
     const rank = siteRankOf(status);
-    if (isTooOld(status)) {
+    if (this.isTooOld(status)) {
       this.#recent.delete(id);
       return { member, status, rank, uptimeMs: await this.#sendUptime({ member, status }, { uptime: 0, signal }) };
     }
@@ -206,7 +215,7 @@ export class Gate implements Job {
     const { status, folder, onFatal } = this.#options;
     const ranks = this.#others.filter(isLive).map(({ id }) => this.#recent.get(id)?.rank ?? 0);
     const rank = Math.max(siteRankOf(status()), ...ranks);
-    const reason = findReasonToYield(olds, {
+    const reason = findReasonToYield(olds.filter((old) => isTooOld(old.status)), {
       rank,
       upgradeAgeMs: Date.now() - this.#since,
       isSettled: this.#isSettled,

@@ -82,6 +82,11 @@ export class ServerNames implements Job {
     return { ...member, ...optional("name", own && name), ...optional("version", version), ...tooOld };
   }
 
+  /** The release of another server, if it has answered since this one has started. */
+  versionOf(id: MemberId): string | undefined {
+    return this.#known.get(id)?.version;
+  }
+
   /** Adds the address of its web UI to another member, if that has an origin of its own. */
   withPage(member: ListedMember): ListedMember {
     const { page } = this.#known.get(member.id) ?? {};

@@ -22,18 +22,19 @@ import { type MountWatch, ObjectIndex } from "../../features/features.ts";
 import { OwnState } from "../backend/own_state.ts";
 import { RelayedFeed } from "../backend/relayed_feed.ts";
 import { StatusAnswers } from "../backend/status_answers.ts";
-import { RingDomains } from "../domains/ring_domains.ts";
 import { ChangeLists } from "../driver/change_lists.ts";
 import { waitUntil } from "../driver/readiness.ts";
 import type { Job } from "../jobs.ts";
 import { OnlyCopies } from "../peers/only_copies.ts";
 import type { SessionParts } from "../ports/session.ts";
 import type { Opened } from "./open_server.ts";
+import { SiteMarks } from "../access/site_marks.ts";
+import { RingSites } from "../domains/ring_sites.ts";
 
 /** The backend, and those of its parts that others use directly. */
 export interface BackendParts extends SessionParts {
   readonly backend: ServerBackend;
-  readonly domains: RingDomains;
+  readonly sites: RingSites;
   readonly objects: ObjectIndex;
   readonly mountWatch: MountWatch;
   readonly backendJobs: readonly Job[];
@@ -43,7 +44,7 @@ export interface BackendParts extends SessionParts {
 export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   const { notes, options, web: { urls } = {} } = opened;
   const { store, secrets, driver, jobs, dialler, fetcher, missedVersions, largerServer, activity } = lower;
-  const { domains: ownDomains = [], isPrivate = false, site, siteUrl } = options.web ?? {};
+  const { domains: ownDomains = [], isPrivate = false, site } = options.web ?? {};
   const connections = new KeptConnections(dialler);
   const folders = new Folders({ ...lower, connections });
   const backend = new ServerBackend({ ...lower, folders, connections });
@@ -56,19 +57,21 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
     backend,
   );
   const privacy = new RingPrivacy(backend, (query) => driver.read((store) => store.scan(query)));
-  const flags = { hasPrivateFlag: isPrivate, siteFlag: site, defaultSite: options.defaultSite, domains: ownDomains };
-  const privacyKeeper = new PrivacyKeeper(backend, { ...lower, ...flags, privacy, notes });
-  const permissions = new KeptPermissions(backend, { hasSecret: secrets !== undefined });
-  const domains = new RingDomains(backend, {
+  const sites = new RingSites(backend, {
+    ...lower,
     self: store.id,
-    domains: ownDomains,
-    authority: options.authority?.directory,
-    hasSiteUrl: siteUrl !== undefined,
-    driver,
+    options,
+    hasSecret: secrets !== undefined,
+    hasRun: store.load().members.length > 0,
+    front: opened.web,
   });
+  const marks = new SiteMarks(backend, sites);
+  const flags = { hasPrivateFlag: isPrivate, siteFlag: site, defaultSite: options.defaultSite, domains: ownDomains };
+  const privacyKeeper = new PrivacyKeeper(backend, { ...lower, ...flags, privacy, notes, marks });
+  const permissions = new KeptPermissions(backend, { hasSecret: secrets !== undefined });
   const links = new LinkEnds(backend, driver);
   const objects = new ObjectIndex(backend);
-  const publications = new Publications(backend, domains);
+  const publications = new Publications(backend, sites);
   const rules = { permissions, publications, links, objects, revocations: new Revocations(backend, lower) };
   const lists = new ChangeLists(store, fetcher);
   const marked = new MarkedFiles(driver, activity);
@@ -78,12 +81,19 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   const computerKeeper = secrets && new ComputerKeeper(backend, { ...lower, folder, notifies, secrets, mirrors });
   const statusAnswers = new StatusAnswers(backend, {
     ...lower,
-    sites: urls?.sites,
+    sites: () => opened.web?.urls.sites,
+    ringSites: sites,
     folders,
     privacyKeeper,
     siteChanges,
   });
-  const server = new OwnState(backend, { ...lower, web: urls?.ring ?? "", files: urls?.files ?? "", domains, links });
+  const server = new OwnState(backend, {
+    ...lower,
+    web: urls?.ring ?? "",
+    files: urls?.files ?? "",
+    domains: sites,
+    links,
+  });
   const { defaultSite } = privacyKeeper;
   backend.connect({ ...rules, server, past, privacy, defaultSite, siteChanges, computerKeeper, statusAnswers });
 
@@ -100,7 +110,7 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
     backend,
     siteChanges,
     mirrors,
-    domains,
+    sites,
     objects,
     feed,
     relayedFeed: new RelayedFeed({ ...lower, connections }),
@@ -112,7 +122,8 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
       givingUp({ backend, driver, feed }),
       largerServer,
       privacyKeeper,
-      domains,
+      sites,
+      marks,
       links,
       mirrors,
       folders.watch,

@@ -4,10 +4,10 @@
  */
 import type { Remote } from "../../client/remote.ts";
 import { RingError } from "../../client/ring_error.ts";
-import { fallbackOf, folderBeside, type Guard, guardAmong } from "../../files/access/guards.ts";
+import { folderBeside, type Guard, guardAmong } from "../../files/access/guards.ts";
 import { ruleBytesMax } from "../../files/site/path_table.ts";
 import { SiteHeaders } from "../../files/site/site_headers.ts";
-import { isPublished } from "../../protocol/internal_files/privacy.ts";
+import { inheritsPasswords } from "../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { isFromGuest } from "../../protocol/records/guest_files.ts";
 import { folderAbove, foldersAbove, headersName, isHeadersFile, type Named } from "../../protocol/records/name.ts";
@@ -74,12 +74,6 @@ export class PasswordRules {
     return new PasswordRules(this.#privacy, texts);
   }
 
-  /** The rules with more lines at the end of the `_headers` of a folder. */
-  withLines(folder: string, lines: readonly string[]): PasswordRules {
-    const text = [this.#texts.get(folder) ?? "", ...lines].join("\n");
-    return new PasswordRules(this.#privacy, new Map(this.#texts).set(folder, text));
-  }
-
   /** The `_headers` of a folder. */
   headersIn(folder: string): SiteHeaders | undefined {
     const text = this.#texts.get(folder);
@@ -88,12 +82,7 @@ export class PasswordRules {
 
   /** The passwords of a file or a folder, as in `SiteRules.passwordOf`. Its `site` is the folder of their `_headers`. */
   passwordOf(name: string): Guard | undefined {
-    const { site } = this.#privacy;
-    const own = guardAmong(name, { headersIn: (folder) => this.headersIn(folder), closed: undefined });
-    if (site === undefined || name.startsWith(site) || !isPublished(this.#privacy, name)) return own;
-    if (own !== undefined && fallbackOf(own.protection) === undefined) return own;
-    const headersIn = (folder: string) => folder === "" ? this.headersIn(site) : undefined;
-    const guard = guardAmong(name, { headersIn, closed: undefined });
-    return guard === undefined || (own && fallbackOf(guard.protection)) ? own : { ...guard, site };
+    const site = inheritsPasswords(this.#privacy, name) ? this.#privacy.site : undefined;
+    return guardAmong(name, { headersIn: (folder) => this.headersIn(folder), closed: undefined, site });
   }
 }

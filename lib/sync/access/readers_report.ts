@@ -23,8 +23,7 @@ import { countText, numberText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { commonName, outermostOf } from "../places.ts";
 import { type Report, reportPrivate } from "../report.ts";
-import { describeLockedDomains } from "./locked_domains.ts";
-import type { Pending } from "./password_rules.ts";
+import { inheritingFolders } from "../../protocol/internal_files/privacy.ts";
 
 /** How many places are listed one by one at a time. */
 const placesMax = 64;
@@ -149,9 +148,10 @@ async function listUnlessOthers(client: RingClient, folder: string, { readers, p
 export async function addMounted(remote: Remote, { readers, places }: Asking): Promise<void> {
   const folders = places.filter((place) => place === "" || isFolderName(place));
   if (folders.length === 0) return;
-  const { mounts = [], site, published = [] } = await remote.ask((client) => client.status());
+  const status = await remote.ask((client) => client.status());
+  const { mounts = [], site } = status;
   if (site !== undefined && folders.includes(site)) {
-    for (const folder of published.filter((one) => one !== site)) {
+    for (const folder of inheritingFolders(status)) {
       await addListed(remote, { readers, places: [folder] });
     }
   }
@@ -186,10 +186,8 @@ export async function reportReaders(context: Remote & Report, question: ReadersQ
   let described: ReadersResult = {};
   try {
     const after = await askReaders(context, [...places, ...ruled]);
-    if (after.isKnown) {
-      described = describe(context, { ...question, places, after });
-      for (const line of await findNewLocks(context, { ...question, after })) context.warn(line);
-    } else if (ruled.length > 0) {
+    if (after.isKnown) described = describe(context, { ...question, places, after });
+    else if (ruled.length > 0) {
       context.warn(
         "A _headers file has changed, and this server cannot say who can read the files now. " +
           "Check in a browser that protected pages still ask for their password",
@@ -200,30 +198,6 @@ export async function reportReaders(context: Remote & Report, question: ReadersQ
     context.warn(`Cannot check who can read the files now: ${context.explain(error)}. This does not undo the command`);
   }
   return { ...kept, ...described };
-}
-
-/** The lines about the domains that a command has locked. Asks nothing if it has only added to a protected area. */
-export async function findNewLocks(
-  remote: Remote,
-  { before, after, ruled = [] }: Pick<ReadersQuestion, "before" | "ruled"> & { readonly after: ReaderMap },
-): Promise<readonly string[]> {
-  if (!before?.isKnown) return [];
-  const closed = [...after.files, ...after.places].filter(([, visitors]) => visitors !== "everybody");
-  const hasClosed = ruled.length > 0 &&
-    closed.some(([name]) => (before.files.get(name) ?? before.places.get(name)) === "everybody");
-  if (!hasClosed && (before.hasPasswords || !after.hasPasswords)) return [];
-  return await describeLockedDomains(remote, { before, written: [...after.files.keys()] });
-}
-
-/** Prints those lines for a dry run. `before` has the readers of their folders, and of the ruled ones. */
-export async function foreseeLocks(
-  context: Remote & Report,
-  { before, pending }: { readonly before: ReaderMap; readonly pending: readonly Pending[] },
-): Promise<void> {
-  const isFirst = !before.hasPasswords && before.places.values().some((visitors) => visitors === "password");
-  if (!before.isKnown || (!isFirst && ruledFolders(pending).length === 0)) return;
-  const written = pending.filter(({ path }) => path !== undefined).map(({ name }) => name);
-  for (const line of await describeLockedDomains(context, { before, written, pending })) context.warn(line);
 }
 
 function describe(report: Report, question: ReadersQuestion & { readonly after: ReaderMap }): ReadersResult {

@@ -34,7 +34,7 @@ export async function findMisplacedRules(remote: Remote, files: readonly LocalFi
       `Write them into ${top}${name.slice(folderAbove(name).length)}, with ${
         rulePathOf(folder.slice(around?.length, -1))
       } before each path, ` +
-      `or give the folder a host name with \`ring server --domain NAME=${shellWord(folder)}\``,
+      `or give the folder a host name with \`ring domain add NAME --folder ${shellWord(folder)}\``,
     ];
   });
 }

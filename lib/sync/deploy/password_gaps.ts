@@ -30,6 +30,8 @@ import { readHeaders, readPasswords } from "../folder/site_rule_files.ts";
 import { LocalError } from "../local_error.ts";
 import { commonName } from "../places.ts";
 import { findPublic } from "../public_places.ts";
+import { inheritingFolders } from "../../protocol/internal_files/privacy.ts";
+import type { Privacy } from "../../protocol/requests.ts";
 
 /** How many files of the ring are searched for one path of a rule. */
 const searchedMax = 1000;
@@ -144,12 +146,12 @@ async function findGaps(remote: Remote, { headers, folder, files, gone }: Upload
   const lacking = [...findUnused()].map((path) => folder + fixedStartOf(path));
   const inRing = lacking.length === 0 ? [] : await remote.ask((client) => listStarts(client, lacking));
   for (const name of inRing) if (!gone.has(name)) names.add(name);
-  const { site, published = [] } = lacking.length === 0 ? {} : await remote.status();
+  const privacy: Privacy = lacking.length === 0 ? {} : await remote.status();
   // The passwords of a site folder also count for the other published folders, at their addresses.
-  const starts = folder !== site
+  const starts = folder !== privacy.site
     ? []
     : [...findUnused()].map(fixedStartOf).flatMap((start) =>
-      published.filter((other) => other !== site && (start === "" || start.startsWith(other))).map((other) =>
+      inheritingFolders(privacy).filter((other) => start === "" || start.startsWith(other)).map((other) =>
         start || other
       )
     );

@@ -17,6 +17,7 @@ import { sha256Of } from "../../storage/body.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
 import { exists } from "./write_file.ts";
 import { type BackedFile, backupListName, readBackupList } from "./backup_list.ts";
+import { inheritsPasswords, privacyOf } from "../../protocol/internal_files/privacy.ts";
 
 /** Finds the readers of a file by the rules of a backup; `undefined` for everybody. */
 export type ReadersOf = (file: Pick<BackedFile, "name" | "more">) => Readers | undefined;
@@ -31,11 +32,13 @@ export function readBackupReaders(folder: string, files: readonly BackedFile[]):
     if (isHeadersFile(file.name)) rules.set(file.name, readHeaders(folder, file));
     else if (place?.endsWith("/") && isClosing(file)) closed.add(place);
   }
+  const privacy = privacyOf(files);
   return (file) => {
     const folders = factOf(file, "acl") === undefined ? foldersAbove(file.name) : [];
     const guard = guardAmong(file.name, {
       headersIn: (folder) => rules.get(folder + headersName),
       closed: folders.findLast((folder) => closed.has(folder)),
+      site: inheritsPasswords(privacy, file.name) ? privacy.site : undefined,
     });
     return guard && readersAt(guard);
   };

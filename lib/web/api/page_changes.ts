@@ -27,7 +27,7 @@ const ownerKinds: Readonly<Partial<Record<Topic, readonly (keyof typeof internal
   share: ["keys", "linkNotes", "linkMoves", "linkTimes", "logins", "computers", "computerUses", "invitations"],
   // A preview is a staged list.
   past: ["deploys", "deployRecords", "previewNames", "previewEnds", "staged", "lastCommands"],
-  status: ["mirrors", "dismissed", "certificates", "domains"],
+  status: ["mirrors", "dismissed", "certificates", "domains", "sites"],
 };
 
 const ownerTopics = new Map(

@@ -14,15 +14,16 @@ import { acceptedCodings } from "../http/codings.ts";
 import { type Reply, withFields } from "../http/reply.ts";
 import { allowReading, type WebRequest } from "../http/request.ts";
 import type { Origins } from "../origins.ts";
-import type { Side, WebOptions } from "../web_options.ts";
+import type { Side } from "../web_options.ts";
 import type { HandlersByKey } from "./handlers.ts";
+import type { SiteOptions } from "../sites.ts";
 
 /** The shortest list that is compressed, in characters. A shorter one fits into the first packets anyway. */
 const compressedLengthMin = 8 * 1024;
 
 /** The parts of a site that its routes use. Those for logins and keys are absent in a ring without a secret. */
 export interface RouteParts {
-  readonly options: WebOptions;
+  readonly options: SiteOptions;
   readonly authorization: Authorization;
   readonly handlers: HandlersByKey;
   readonly passwords: Passwords;

@@ -125,7 +125,7 @@ export class UploadRoutes {
       secret: options.isAppendOnly ? undefined : options.secret,
       browser: session && hash("sha256", session.nonce, "hex").slice(0, 32),
       async refusalOf(name) {
-        if (options.domains?.some(({ folder }) => name.startsWith(folder + challengeFolder))) {
+        if (options.sites.now.domains.some(({ folder }) => name.startsWith(folder + challengeFolder))) {
           return { status: 403, detail: "This folder is reserved for the certificate authority" };
         }
         // A lock must not tell a guest who only adds about other files.

@@ -128,8 +128,9 @@ export class Previews {
 
   /** The reply to a request for the list of deploys. */
   async listDeploys(request: WebRequest): Promise<Reply> {
-    const before = paramsOf(request).get("before") ?? undefined;
-    const { deploys, next } = await this.#backend.listDeploys({ prefix: "", ...optional("before", before) });
+    const query = paramsOf(request);
+    const [prefix, before] = [query.get("folder") ?? "", query.get("before") ?? undefined];
+    const { deploys, next } = await this.#backend.listDeploys({ prefix, ...optional("before", before) });
     const dated = deploys.map((deploy) => ({ ...deploy, made: new Date(deploy.made).toISOString() }));
     return jsonReply<"deploys.json">({ deploys: dated, next });
   }

@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { Readable } from "node:stream";
 import type { Problem } from "../../files/problem.ts";
 import type { Requester } from "../../files/client_changes.ts";
-import { encodeReference, nameError, toName } from "../../protocol/records/name.ts";
+import { encodeReference, nameError } from "../../protocol/records/name.ts";
 import { readKind } from "../../protocol/records/facts.ts";
 import { shortenWhat } from "../../protocol/records/origin.ts";
 import { parseFields } from "../../protocol/wire/frame.ts";
@@ -263,16 +263,15 @@ export interface SiteRoot {
   /** The folder at `/`: empty, or with a slash at the end. */
   readonly root: string;
   /**
-   * The top folders of the ring that it also shows, under their own names: those that a ring with a site folder
-   * publishes.
+   * Whether a path is in one of the top folders that it also shows, under their own names: those that a ring with a
+   * site folder publishes.
    */
-  readonly others?: readonly string[];
+  readonly isOther?: (path: string) => boolean;
 }
 
 /** The name in the ring of a path at an address. The path has no slash at its beginning. */
-export function nameAt({ root, others }: SiteRoot, path: string): string {
-  const isOther = others?.some((folder) => toName(`${path}/`).startsWith(folder));
-  return isOther ? path : root + path;
+export function nameAt({ root, isOther }: SiteRoot, path: string): string {
+  return isOther?.(path) ? path : root + path;
 }
 
 /** The path of a name of the ring at an address, without a slash at its beginning. */

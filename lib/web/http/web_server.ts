@@ -139,7 +139,7 @@ export class WebServer {
   readonly #closed: Promise<void>;
   #listenerClosed: Promise<void> | undefined;
   /** Absent for HTTP. */
-  readonly #secureContext: SecureContext | undefined;
+  #secureContext: SecureContext | undefined;
   #choose: CertificateChoice | undefined;
   /** Present while handshakes wait. */
   #certified: PromiseWithResolvers<void> | undefined;
@@ -244,21 +244,31 @@ export class WebServer {
    * Takes over a plain connection that another port has accepted. All such connections must have the same `service`.
    */
   adopt(connection: BegunConnection, { service, port }: { service: Service; port: number }): void {
+    const [socket, context] = [socketOf(connection, port), this.#adoptFor(service)];
+    if (this.#admit(socket)) this.#connect(socket, context);
+  }
+
+  /** Lets a port for plain HTTP accept TLS, too. These connections get the service of {@linkcode serveAdopted}. */
+  adoptTls(credentials: Credentials): void {
+    this.#adoptFor(undefined);
+    this.#secureContext ??= contextOf(credentials);
+  }
+
+  #adoptFor(service: Service | undefined): ConnectionContext {
     const { idle, fields } = this.#context;
     // The replies that a quick reader keeps are those of one service.
-    this.#adoptedContext ??= { ...this.#context, service, quickReader: new QuickReader({ ...idle, fields }) };
-    const socket = socketOf(connection, port);
-    if (this.#admit(socket)) this.#connect(socket, this.#adoptedContext);
+    return this.#adoptedContext ??= { ...this.#context, service, quickReader: new QuickReader({ ...idle, fields }) };
   }
 
   /** Gives the adopted connections another service. */
   serveAdopted(service: Service): void {
     if (this.#adoptedContext === undefined) return;
-    this.#adoptedContext.service = service;
+    const { traffic, accessLog } = this.#context;
+    Object.assign(this.#adoptedContext, { service, traffic, accessLog });
     this.#adoptedContext.quickReader.forget();
   }
 
-  /** Uses other certificates for new connections. Does nothing for HTTP. */
+  /** Uses other certificates for new connections over TLS. */
   renew(choose: CertificateChoice): void {
     this.#choose = choose;
   }
@@ -306,7 +316,7 @@ export class WebServer {
 
   #accept(socket: Socket): void {
     if (!this.#admit(socket)) return;
-    if (!this.#context.isForTls) return this.#connect(socket);
+    if (this.#secureContext === undefined) return this.#connect(socket);
     this.#encrypt(socket).catch((error) => {
       log.debug(() => `Cannot encrypt the connection of ${socket.remoteAddress}: ${error.message}`);
       socket.destroy();
@@ -329,7 +339,10 @@ export class WebServer {
         withinMs: this.#headMs,
         onSilence: () => this.#context.traffic.refusals.note("silence"),
       });
-      this.#connect(opened);
+      const { isForTls } = this.#context;
+      this.#connect(opened, isForTls || opened === socket ? this.#context : this.#adoptedContext);
+      // It was paused for a look at its first bytes.
+      if (!isForTls && opened === socket) socket.resume();
     } finally {
       this.#handshaking.delete(socket);
     }

@@ -11,7 +11,16 @@ import { deleteFile, putFile } from "../files/writes.ts";
 import type { Handlers } from "../api/handlers.ts";
 import { preflightFields } from "../http/cors.ts";
 import { refuseMethod, type Reply, withFields } from "../http/reply.ts";
-import { isJson, isRestic, pathAt, queryOf, type RootedTarget, targetName, type WebRequest } from "../http/request.ts";
+import {
+  allowReading,
+  isJson,
+  isRestic,
+  pathAt,
+  queryOf,
+  type RootedTarget,
+  targetName,
+  type WebRequest,
+} from "../http/request.ts";
 import { adaptToRestic, hasBlob, resticLock } from "../files/restic.ts";
 import { appendOnlyRefusal } from "../api/actions.ts";
 import { MistakenDeletions } from "../files/mistaken_deletions.ts";
@@ -144,16 +153,18 @@ export class FileMethods {
    */
   async replyToOptions(
     { headers }: WebRequest,
-    { side, target }: { readonly side: Side; readonly target: RootedTarget | undefined },
+    { side, target, site }: { side: Side; target: RootedTarget | undefined; site: string | undefined },
   ): Promise<Reply> {
     const isPreflight = side !== "ring" && headers["access-control-request-method"] !== undefined;
     const ofSite = isPreflight && target !== undefined ? await this.#corsFieldsOf(target) : {};
+    const { cors, sites } = this.#parts.options;
+    const ofVisitors = target && sites.now.settingsOf(target.root, site).cors && allowReading;
+    const allowed = cors === undefined ? ofVisitors : this.allow;
     return {
       headers: {
         "Allow": this.allow,
         ...this.#parts.webdav.optionsFields,
-        ...isPreflight && this.#parts.options.cors !== undefined &&
-          { ...preflightFields, "Access-Control-Allow-Methods": this.allow },
+        ...isPreflight && allowed && { ...preflightFields, "Access-Control-Allow-Methods": allowed },
         ...ofSite,
       },
     };

@@ -23,9 +23,9 @@ Deno.test("a certificate is replaced once all servers name another authority, ev
   await using world = new World();
   await startWith(world, [test, test]);
   await startWith(world, [real]);
-  assertEquals([issuers(world), world.conflict()?.names], [[test], [club]]);
+  assertEquals(issuers(world), [test]);
   for (let count = 0; count < 2; count++) await startWith(world, [real, real]);
-  assertEquals([issuers(world), world.conflict(), world.problems()], [[test, real], undefined, []]);
+  assertEquals([issuers(world), world.problems()], [[test, real], []]);
   assertEquals(world.issuerOf(world.stored(served)), real);
 });
 

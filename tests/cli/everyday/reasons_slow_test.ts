@@ -165,18 +165,17 @@ testAsOwner("the empty bin of a folder has an earlier name only after a rename",
 });
 
 Deno.test("a hidden server is not told of the flags for visitors", () => {
-  const health = healthWith({ a: {}, b: { condition: { since: {}, flags: ["domain", "http2", "notify"] } } });
-  assertMatch(describeOthersFlags(health, "a").join(), /: --domain, --http2, --notify$/);
+  const health = healthWith({ a: {}, b: { condition: { since: {}, flags: ["http2", "notify"] } } });
+  assertMatch(describeOthersFlags(health, "a").join(), /: --http2, --notify$/);
   assertMatch(describeOthersFlags(health, "a", { isHidden: true }).join(), /: --notify$/);
 });
 
-Deno.test("a new server is told which domain it lacks", () => {
-  const sitesOf = (...hosts: string[]) => hosts.map((host) => ({ url: `https://${host}/`, folder: `${host[0]}/` }));
-  const condition = { since: {}, flags: ["domain"] };
-  const a = { condition, sites: sitesOf("www.example.org", "203.0.113.1") };
-  const b = { condition, sites: sitesOf("www.example.org", "blog.example.org", "203.0.113.2") };
-  assertMatch(describeOthersFlags(healthWith({ a, b }), "a").join(), /lacks: --domain blog\.example\.org=b\/$/);
-  assertEquals(describeOthersFlags(healthWith({ a, b }), "b"), []);
+Deno.test("a new server is not told of the flags that it gets from the ring", () => {
+  const flags = ["domain", "agree", "acme", "spa", "no-clean-urls", "cache-control", "listing", "cors"];
+  const health = healthWith({ a: {}, b: { condition: { since: {}, flags } } });
+  const stored = { spa: true, cleanUrls: true };
+  assertMatch(describeOthersFlags(health, "a", { stored }).join(), /lacks: --cache-control, --listing, --cors$/);
+  assertEquals(describeOthersFlags(health, "b"), []);
 });
 
 for (const [to, outer] of [["old/", rulesWith("outer")], ["media/a/", ""]]) {

@@ -3,7 +3,7 @@ import { manualOf } from "../../../lib/cli/command.ts";
 import { commands } from "../../../lib/cli/commands.ts";
 import { UsageError } from "../../../lib/cli/errors.ts";
 import { helpText } from "../../../lib/cli/flags/help.ts";
-import { flagsOf } from "../../../lib/cli/flags/parse_flags.ts";
+import { flagsOf, oppositeOf } from "../../../lib/cli/flags/parse_flags.ts";
 import { helpOn, parseRingCommand, version } from "../../../lib/cli/overview.ts";
 
 /** The maximum width of the help, so that it fits into a terminal. */
@@ -32,7 +32,8 @@ for (const table of manuals) {
 for (const table of manuals.filter(({ command }) => !showingOthers.includes(command))) {
   Deno.test(`the help of ${table.command} mentions only flags that exist`, () => {
     // The help on invitations shows how other commands use them.
-    const names = new Set(flagsOf(table).map(({ name }) => name)).add("join");
+    const names = new Set(flagsOf(table).flatMap(({ name, isLasting }) => isLasting ? [name, oppositeOf(name)] : name))
+      .add("join");
     const mentioned = [...helpText(table).matchAll(/--([a-z\d-]+)/g)].map(([, name]) => name ?? "");
     assertEquals(mentioned.filter((name) => !names.has(name)), []);
   });

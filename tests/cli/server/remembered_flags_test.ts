@@ -1,5 +1,6 @@
 /** A start that lacks lasting flags of the last one. */
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { resolve } from "node:path";
 import { UsageError } from "../../../lib/cli/errors.ts";
 import { parseFlags } from "../../../lib/cli/flags/parse_flags.ts";
 import { describeRemembered, explainRemembered, readWithRemembered } from "../../../lib/cli/server/remembered_flags.ts";
@@ -37,7 +38,7 @@ for (
     ["--no-append-only", "--domain a.example --agree"],
     ["-no-domain", "--append-only"],
     ["--tls-cert c --tls-key k", "--append-only"],
-    ["--domain c.example", "--append-only --agree", "--domain c.example --append-only --agree"],
+    ["--domain c.example", "--append-only --agree", "--domain a.example c.example --append-only --agree"],
     ["--http2", "--append-only --domain a.example --agree", "--http2 --append-only --domain a.example --agree"],
     ["--no-http", "", "--append-only --domain a.example --agree"],
   ]
@@ -48,19 +49,64 @@ for (
   });
 }
 
-testInDirectory("a new --domain names the domains that it drops, and no other start does", (folder) => {
-  start(folder, "--domain a.example b.example=b/ --agree");
-  const lines = ["", "--domain B.example a.example=a/", "--domain c.example a.example", "--no-domain"];
-  assertEquals(lines.map((line) => start(folder, line).droppedDomains), [[], [], ["b.example"], []]);
+testInDirectory("a new --domain keeps the former names, also in a service, until --no-domain", (folder) => {
+  for (const isComplete of [false, true]) {
+    const domainsAfter = (line: string) =>
+      start(folder, line, { isComplete }).options.web?.domains?.map(({ name, folder }) => `${name}=${folder}`).join(
+        " ",
+      );
+    assertEquals(domainsAfter("--domain a.example b.example=b/ --agree"), "a.example= b.example=b/");
+    assertEquals(domainsAfter("--domain c.example a.example=a/ --agree"), "a.example=a/ b.example=b/ c.example=");
+    assertEquals(domainsAfter(""), "a.example=a/ b.example=b/ c.example=");
+    assertEquals([domainsAfter("--no-domain"), domainsAfter("")], [undefined, undefined]);
+  }
 });
 
-testInDirectory("a restart keeps the routes and the limits of a site, but nothing that opens it", (folder) => {
-  const kept = "--max-file 1MB --spa --no-clean-urls --cache-control max-age=60 --no-dav";
-  start(folder, `${kept} --listing --cors *`);
+testInDirectory(
+  "a service whose --domain is tidied away keeps its names and their authority, but no address",
+  (folder) => {
+    const line = "--domain 192.0.2.1 a.example --agree --acme https://ca.example/ --email ada@a.example";
+    const { authority } = start(folder, line, { isComplete: true });
+    for (let starts = 0; starts < 2; starts++) {
+      const again = start(folder, "", { isComplete: true });
+      assertEquals([again.options.web?.domains, again.authority], [[{ name: "a.example", folder: "" }], authority]);
+    }
+  },
+);
+
+testInDirectory("a restart keeps the routes, the limits and the readers of a site", (folder) => {
+  const kept = "--max-file 1MB --listing --spa --no-clean-urls --cache-control max-age=60 --cors * --no-dav";
+  start(folder, kept);
   assertEquals(start(folder).has, kept);
-  const { remembered } = start(folder, "--no-max-file --no-spa --clean-urls --no-cache-control");
+  const { remembered, options } = start(
+    folder,
+    "--no-max-file --no-listing --no-spa --clean-urls --no-cache-control --no-cors",
+  );
+  assertEquals(options.endedFlags, ["max-file", "listing", "spa", "no-clean-urls", "cache-control", "cors"]);
   assertStringIncludes(describeRemembered(remembered), "--no-dav from its last start. To drop it, add --dav");
   assertEquals(start(folder, "--dav").options.web, {});
+});
+
+testInDirectory("a restart keeps the logs, with the absolute path of their file", (folder) => {
+  for (const [file, path] of [["-", "-"], ["access.log", resolve("access.log")]]) {
+    start(folder, `--log-format json --access-log=${file} --access-log-format combined`);
+    assertEquals(start(folder).has, `--log-format json --access-log ${path} --access-log-format combined`);
+  }
+  assertEquals(start(folder, "--no-access-log").has, "--log-format json");
+});
+
+testInDirectory("--listing, --cors and --access-log end with their line in a service", (folder) => {
+  start(folder, "--listing --cors * --access-log=-", { isComplete: true });
+  assertEquals([start(folder, "", { isComplete: true }).lastingFlags, start(folder).has], [[], ""]);
+});
+
+testInDirectory("the flags for one start are not revived", (folder) => {
+  const { options } = start(folder);
+  for (const line of ["--prev-ip 127.0.0.1 --merge", "--insecure", "--private", "--no-http", "--verbose"]) {
+    start(folder, line);
+    const again = start(folder);
+    assertEquals([again.has, again.options], ["", options], line);
+  }
 });
 
 testInDirectory("a variable ends a flag with false, and --no-… overrides a variable", (folder) => {
@@ -71,7 +117,7 @@ testInDirectory("a variable ends a flag with false, and --no-… overrides a var
 });
 
 testInDirectory("flags are checked together with the remembered ones", (folder) => {
-  assertThrows(() => start(folder, "--http2"), UsageError, "only be given together with --domain");
+  assertThrows(() => start(folder, "--agree"), UsageError, "only be given together with --domain");
   assertThrows(() => start(folder, "--hsts 1d --no-hsts"), UsageError, "cannot be given together");
   start(folder, "--domain 10.0.0.1 --agree --acme https://ca.example/ --keep-at-least 7d");
   assertThrows(() => start(folder, "--no-acme"), UsageError, "To drop it, add --no-domain");
@@ -87,8 +133,8 @@ testInDirectory("a taken port is put down to its remembered flag, or else to the
   }
 });
 
-testInDirectory("a service or a container remembers only a long retention, until its settings end that", (folder) => {
-  start(folder, all);
+testInDirectory("a service or a container remembers a long retention, until its settings end that", (folder) => {
+  start(folder, all.replace(/--domain .*--agree/, ""));
   assertEquals(start(folder, "--min-copies 2", { isComplete: true }).has, "--keep-versions 365d");
   assertEquals(start(folder, "", { isComplete: true }).options.keepVersionsMs, 365 * dayMs);
   const ended = mergeSettings("", { args: ["--no-keep-versions"], folder: "/", variables: () => undefined });
@@ -103,7 +149,8 @@ testInDirectory("a service or a container remembers only a long retention, until
 Deno.test("--no-… removes a flag from the settings of a service, with those that need it", () => {
   const settings = 'RING_APPEND_ONLY="true"\nRING_DOMAIN="a.example"\nRING_AGREE="true"\n';
   const merged = mergeSettings(settings, { args: ["--no-domain"], folder: "/", variables: () => undefined });
-  assertEquals(merged, 'RING_APPEND_ONLY="true"\n');
+  // The server would remember its domains without that line.
+  assertEquals(merged, 'RING_APPEND_ONLY="true"\nRING_DOMAIN="false"\n');
 });
 
 for (

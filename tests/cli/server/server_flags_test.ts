@@ -96,7 +96,7 @@ Deno.test("the environment selects the file of the secret, unless --secret-file 
 const environments: [Record<string, string>, string[]][] = [
   [{ RING_PORT: "5000", RING_HTTP_PORT: "80" }, ["--port", "5000", "--http-port", "80"]],
   [{ RING_PORT: "" }, []],
-  [{ RING_SPA: "true", RING_NO_DAV: "1", RING_LISTING: "false" }, ["--spa", "--no-dav"]],
+  [{ RING_SPA: "true", RING_NO_DAV: "1", RING_LISTING: "false" }, ["--spa", "--no-dav", "--no-listing"]],
   [{ RING_JOIN: ` ${line}\n` }, ["--join", line]],
   [{ RING_DOMAIN: "a.example b.example=b/", RING_AGREE: "true", RING_INSECURE: "true" }, [
     "--domain",

@@ -28,7 +28,8 @@ Deno.test("a service runs the server with the given flags, and absolute paths of
     '/usr/bin/env server --ip 10.0.0.2 --private --secret-file "/home/ada/my ring/a.secret"',
   );
   assertEquals(valueOf(unit, "ReadWritePaths"), undefined);
-  assertEquals(valueOf(unit, "AmbientCapabilities"), undefined);
+  // A later `ring domain add` opens the ports 443 and 80.
+  assertEquals(valueOf(unit, "AmbientCapabilities"), "CAP_NET_BIND_SERVICE");
   const fromEnvironment = unitOf([], { RING_SECRET_FILE: "/etc/ring.secret" });
   assertStringIncludes(fromEnvironment, "server --secret-file /etc/ring.secret\n");
 });

@@ -31,6 +31,9 @@ const typed: readonly (readonly [string | RegExp, string])[] = [
   [/^cadaver .*/gm, "printf 'put a.txt cadaver.txt\\nquit\\n' | $&"],
   [/^lftp .*/gm, "echo 'put a.txt -o lftp.txt' | $&"],
   [/^ring mirror .*/gm, "until_equal $&"],
+  // The servers have `--no-domain`, so they open no port, and call no authority. The command then exits with 1.
+  [" --agree", " --agree --acme https://$$RING_IP:4043/"],
+  [/^ring domain add .*/gm, "$& || [ $$? = 1 ]"],
 ];
 
 /** Runs a mirror, and ends it when it has compared all files. */
@@ -56,7 +59,7 @@ function readRecipes() {
     terraform: "cd infra && terraform init && terraform apply -auto-approve",
     s3: uses(codeUnder("docs/reference/programs.md", "## S3"), "restic -r s3:$S3/archive backup docs"),
     album: codeUnder("docs/tutorials/home.md", "## 5. An album"),
-    secondSite: codeUnder("docs/guides/domain.md", "## A second site"),
+    secondSite: codeUnder("docs/guides/domain.md", "# Use a domain").replace(/^ring domain remove .*/m, ""),
     ci: uses(addCiKey(), ciJob("GitHub", { commit: "a1" }), ciJob("GitLab", { commit: "b1", request: 1 })),
   };
 }
@@ -114,7 +117,7 @@ class Computer {
     await makeFiles(machine.directory, {
       "site/index.html": "first",
       "site/old.html": "old",
-      "site-b/index.html": "b",
+      "shop-build/index.html": "shop",
       "manual/index.html": "manual",
       "deploy.sh": computer.#fillIn(codeUnder(ciPage, "## The script", "bash")),
       "a.txt": "a",
@@ -208,8 +211,8 @@ for (const order of orders) {
   testOnMachine(`a stranger reads exactly the sites after the recipes ${order.join(", ")}`, async (machine) => {
     assertEquals(quoted("README.md", /(ring server --ip .*)/), "ring server --ip 10.0.0.1");
     const env = { RING_SECRET: secret };
-    const first = await machine.startServer(["--listing"], { env });
-    const second = await machine.startServer(["--listing", "--prev-port", `${first.port}`], { env });
+    const first = await machine.startServer(["--listing", "--no-domain"], { env });
+    const second = await machine.startServer(["--listing", "--no-domain", "--prev-port", `${first.port}`], { env });
     await waitForRing([first, second]);
     const computer = await Computer.open(machine, first);
     const recipes = readRecipes();
@@ -220,11 +223,13 @@ for (const order of orders) {
     const names = (await computer.list()).map(({ name }) => name);
     assertEquals(
       topFoldersOf(names),
-      "Documents Pictures album archive b backup backups docs infra notes project.git www",
+      "Documents Pictures album archive backup backups docs infra notes project.git shop www",
     );
     const { access } = JSON.parse(await computer.type("ring access --json"));
     assertEquals(access.filter(({ kind }: AccessRow) => kind === "secret"), []);
-    const published = ["b/index.html", "www/docs/index.html", "www/index.html", "www/infra/index.html"];
+    // The shop is only at its own name.
+    assertEquals(JSON.parse(await computer.type("ring status --json")).published, ["www/", "shop/"]);
+    const published = ["www/docs/index.html", "www/index.html", "www/infra/index.html"];
     const addressOf = (name: string) => name.replace(/^www\//, "");
     const paths = [...names, ...names.map(addressOf), "old.html"];
     for (const server of [first, second]) {

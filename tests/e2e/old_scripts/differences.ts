@@ -30,4 +30,16 @@ export const differences: readonly Difference[] = [{
   reason: "not in the manual",
   command: "ring status",
   now: Object.fromEntries([...constantFields, "older.length"].map((name) => [`.${name}`, undefined])),
+}, {
+  what: "belong to the ring, and outlast their flags",
+  reason: "wrong result",
+}, {
+  what: "A folder with a domain loses the passwords of the site folder once none reaches it",
+  reason: "wrong result",
+}, {
+  what: "A server remembers `--listing`, `--cors`, `--access-log` and its limits",
+  reason: "wrong result",
+}, {
+  what: "The problem `authority` is gone, and `domain` means a name that visitors cannot use",
+  reason: "wrong result",
 }];

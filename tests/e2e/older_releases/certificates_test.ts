@@ -5,12 +5,12 @@ import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_port.ts";
 import { type ServerOptions, type ServerProcess, waitForRing } from "../ring_process.ts";
 import { needsProgram } from "../web_front.ts";
+import { flagsFor, type Ports, secret, type SiteFlags } from "./domain_flags.ts";
 import { testReleases } from "./release.ts";
 
 /** Pebble's clock cannot be moved, so this stands for 90 days. */
 const validSeconds = 45;
 const [club, bakery, shop] = ["club.test", "bakery.test", "shop.test"];
-const secret = ["--secret-file", "secret"];
 
 /** The system refuses a connection, or resets one that was still in its queue when the port closed. */
 const notAccepted = /^curl: (\(7\)|\(35\) .*(reset by peer|Broken pipe))/;
@@ -68,6 +68,9 @@ testReleases(
       return isOver;
     }, { withinMs: 240_000 });
     try {
+      // Until the last server is upgraded, the first one can go back.
+      await start(first, { names: [club, bakery] });
+      await start(first, { ...released, names: [club, bakery] });
       for (const at of [first, second]) {
         const upgraded = await start(at, { names: [club, bakery] });
         assertEquals(upgraded.stderr.includes("Ordering a certificate"), false);
@@ -94,16 +97,12 @@ testReleases(
       await visiting;
     }
     assertEquals(errors, []);
-
-    // A rollback finds the certificates that today's servers have stored.
-    await start(second, { ...released, names: [club, shop] });
-    for (const name of [club, shop]) await untilBoth(name, /^ok$/);
   },
   { ignore: needsPebble.ignore || needsProgram("curl").ignore },
 );
 
 testReleases(
-  "servers with other domains and authorities show no wrong site, and a release reads their status and certificate",
+  "a joining server follows the ring's domains and authority, a changed --acme is a command, and a release reads the status",
   async (machine, released) => {
     const { ip } = machine;
     const place = (port: number) => ({ port, https: freePort(ip), plain: freePort(ip), page: freePort(ip) });
@@ -130,38 +129,18 @@ testReleases(
     assertEquals((await server.runClient(["--put", "index.html", "--to", "www/", ...secret])).code, 0);
     await until(/^ok$/, { at: first, pebble: test });
     const other = await start(second, { pebble: real, names: [club] });
-    await until(/error: 421/, { at: second, name: bakery, pebble: test });
+    // The folder of the bakery is private.
+    await until(/error: 401/, { at: second, name: bakery, pebble: test });
     const { stdout } = await other.runClient(["--status", ...secret], released);
-    assertMatch(stdout, /different certificate authorities for club\.test/);
+    assertMatch(stdout, /Visitors cannot read the folder of bakery\.test/);
     assertEquals(other.stderr.includes("Ordering a certificate"), false, other.stderr);
 
     await start(first, { pebble: real, names });
     for (const at of [first, second]) await until(/^ok$/, { at, pebble: real });
-    await until(/error: 421/, { at: second, name: bakery, pebble: real });
-    const old = await start(second, { ...released, pebble: real, names });
-    await until(/^ok$/, { at: second, pebble: real });
-    assertEquals(old.stderr.includes("Ordering a certificate"), false);
+    await until(/error: 401/, { at: second, name: bakery, pebble: real });
   },
   { ignore: needsPebble.ignore || needsProgram("curl").ignore },
 );
-
-/** The ports of one server. */
-type Ports = Readonly<Record<"port" | "https" | "plain" | "page", number>>;
-
-/** The authority of a server, and its values of `--domain`. */
-interface SiteFlags {
-  readonly pebble: Pebble;
-  readonly names: readonly string[];
-}
-
-function flagsFor({ port, https, plain, page }: Ports, { ip, pebble, names }: SiteFlags & { ip: string }): string[] {
-  return [
-    ...["--port", `${port}`, "--site", "www/", ...secret, ...port === 4043 ? [] : ["--prev-port", "4043"]],
-    ...["--http-ip", ip, "--http-port", `${https}`, "--plain-port", `${plain}`, "--ring-http-port", `${page}`],
-    ...["--agree", "--acme", pebble.url, "--acme-ca", pebble.authorityPath],
-    ...names.flatMap((name) => ["--domain", name]),
-  ];
-}
 
 /** A site at one server, and the path of its authority's certificate. */
 interface Place {

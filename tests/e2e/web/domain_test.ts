@@ -25,7 +25,7 @@ testOnMachine("a server with --domain gets a certificate, and serves the site on
     what: "a certificate",
   });
   const ca = await pebble.root();
-  const answer = await get({ origin: webOrigin(server), ca });
+  const answer = await get(server, { ip, ca });
   assertMatch(answer, /^HTTP\/1\.1 200 /);
   assertStringIncludes(answer, "Strict-Transport-Security: max-age=2592000\r\n");
   assertStringIncludes(answer, "\r\n\r\nthe site");
@@ -58,17 +58,17 @@ testOnMachine("a site keeps its certificate when the secret of its server change
   await (await start()).stop("SIGTERM");
   const server = await start();
   assertEquals(server.stderr.includes("Ordering a certificate"), false);
-  assertMatch(await get({ origin: webOrigin(server), ca: await pebble.root() }), /^HTTP\/1\.1 200 /);
+  assertMatch(await get(server, { ip, ca: await pebble.root() }), /^HTTP\/1\.1 200 /);
 }, needsPebble);
 
 /**
- * Requests the first page over TLS, and returns the raw answer. Fails unless the certificate is signed by
- * `ca`.
+ * Requests the first page over TLS at `ip`, and returns the raw answer. Fails unless the certificate is signed by `ca`,
+ * and covers the URL that the server has printed.
  */
-function get({ origin, ca }: { origin: string; ca: string }): Promise<string> {
-  const { hostname: host, port } = new URL(origin);
+function get(server: ServerProcess, { ip: host, ca }: { ip: string; ca: string }): Promise<string> {
+  const { hostname: servername, port } = new URL(webOrigin(server));
   return new Promise((resolve, reject) => {
-    const socket = connect({ host, port: Number(port), servername: "example.org", ca });
+    const socket = connect({ host, port: Number(port), servername, ca });
     let text = "";
     socket.on("error", reject);
     socket.on("data", (chunk) => text += chunk);

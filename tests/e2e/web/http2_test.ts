@@ -24,7 +24,7 @@ testOnMachine("--http2 offers HTTP/2 only at the site's port, beside the older v
   assertEquals(await server.stop("SIGTERM"), 0);
   assert(!server.stderr.includes("Deno"), server.stderr);
   const next = await machine.startServer(["--secret-file", "secret", "--ring-http-port", "9043"]);
-  assertStringIncludes(next.stderr, "remembers --hsts 1d from its last start");
+  assertStringIncludes(next.stderr, "remembers --http2 --hsts 1d from its last start");
 }, needsProgram("curl", "openssl"));
 
 testOnMachine("GoAccess reads the combined log of both protocols, and it has no secret", async (machine) => {

@@ -21,11 +21,9 @@ for (const [name, { hidden, ...options }, isRefused] of cases) {
       const address = id === hidden ? hideAddress("192.0.2.1:4043", id) : "192.0.2.1:4043";
       return { id, address, status: "alive", web: "https://192.0.2.1/" } as const;
     });
-    const driver = { freshness: { isCurrentOrFull: true }, members: { all: members } };
-    const [backend, both] = [new FakeBackend(), { authority: undefined, driver }];
-    await new RingDomains(backend, { ...both, self: other, domains: [club, shop] }).run();
+    const [backend, both] = [new FakeBackend(), { members: { all: members } }];
+    await new RingDomains(backend, { ...both, self: other, domains: [club, shop] }).store({ domains: [club, shop] });
     const domains = new RingDomains(backend, { ...both, self, domains: [club], ...options });
     assertEquals([domains.refuses(shop.name), domains.refuses(club.name)], [isRefused, false]);
-    assertEquals(domains.missing, hidden === undefined ? [{ ...shop, isRefused }] : []);
   });
 }

@@ -95,7 +95,7 @@ const floors: ReadonlyMap<string, readonly string[]> = new Map([
     "past.ts",
     "client_file.ts key_rights.ts problem.ts",
   ]],
-  ["web", ["site.ts", "routing", "api", "files", "auth", "origins.ts page.ts", "http", "web_options.ts"]],
+  ["web", ["site.ts", "routing", "api", "files", "auth", "origins.ts page.ts", "http", "sites.ts", "web_options.ts"]],
   ["cli", [
     "*",
     "service",

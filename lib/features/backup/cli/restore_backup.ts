@@ -7,7 +7,7 @@
  * 2. The ring (`lib/features/backup/backup_privacy.ts`) and private folders become private, and so do newer files whose
  *    password the backup removes.
  * 3. The files are uploaded, and become live at one moment.
- * 4. Empty folders and the properties of WebDAV follow.
+ * 4. Empty folders, the properties of WebDAV, and the domains follow (`../restored_sites.ts`).
  *
  * No file gets more readers than it had in the backup, and nothing is opened that is private in the ring. Files that
  * are as in the backup already, and those that are not in it, stay as they are. Only the later logs of a restored
@@ -37,6 +37,7 @@ import type { CommandContext, Outcome } from "../../../cli/context.ts";
 import { printLastLines } from "../../../cli/steps/last_lines.ts";
 import { Uploads } from "../../../cli/steps/uploads.ts";
 import { type BackupSource, confirmReaders } from "../../../cli/history/restore_steps.ts";
+import { noSites, planRestoredSites } from "../restored_sites.ts";
 
 /** How many of the internal files are stored at the same time. */
 const ownAtOnce = 64;
@@ -66,6 +67,7 @@ export async function restoreBackup(
     presentCount: chosen.all.filter(({ name }) => chosen.replacedBy(name) !== "").length,
     unmarked: chosen.all.filter((file) => readersOf(file)?.isPrivate !== true && factOf(file, "acl") !== "private"),
   });
+  const sites = mayClose ? await context.ask((client) => planRestoredSites(client, { backed, status })) : noSites;
   const whole = leaveOut(chosen, ({ path }) => damaged.has(join(folder, path)));
   const units = new Set(whole.map(({ name }) => unitOf(name, chosen.databases)));
   const newer = [...chosen.newer].filter((name) => units.has(unitOf(name, chosen.databases)));
@@ -101,12 +103,14 @@ export async function restoreBackup(
     return { name, sha256, size, contentType, modified, ...optional("more", more), replaces: chosen.replacedBy(name) };
   });
   const closing = [...privacy.lines, ...lines];
+  const unmarking = sites.unmarking.map(stepOfLine);
   const steps = files.map((file): Upload => {
     const { facts, ...task } = taskOf(file);
     const fields = { ...facts, more: withFacts(file.more, { restores: {} }) };
     return { type: "upload", ...task, fields, ...optional("readers", privacy.readersOf(file) ?? readersOf(file)) };
   });
-  const judgeAll = () => uploads.judge([...closing.map(stepOfLine), ...steps, ...deletions], { mode: "whole", status });
+  const all = [...steps.length === 0 ? [] : unmarking, ...steps, ...deletions];
+  const judgeAll = () => uploads.judge([...closing.map(stepOfLine), ...all], { mode: "whole", status });
   // The user has not named the public folders then.
   const opensNew = name === "/" && status.site !== undefined;
   if (dryRun) {
@@ -128,11 +132,11 @@ export async function restoreBackup(
   confirmReaders(context, verdict, { yes });
   const added = tasks.filter(({ name, replaces }) => opensNew && replaces === "" && isPublished(status, name));
   // First, so that no private file is public for a moment.
-  await sendAll(context, closing.map(stepOfLine), { mode: "whole", status, report: context });
-  if (privacy.remark !== undefined) context.remark(privacy.remark);
-  await uploads.change([...steps, ...deletions], { path: folder, mode: "whole", status });
+  await sendAll(context, [...closing.map(stepOfLine), ...unmarking], { mode: "whole", status, report: context });
+  for (const remark of [privacy.remark, sites.remark]) if (remark !== undefined) context.remark(remark);
+  await uploads.change(all, { path: folder, mode: "whole", status });
   const putOwn = (client: RingClient) =>
-    forEachAtOnce(others, {
+    forEachAtOnce([...others, ...sites.records], {
       atOnce: ownAtOnce,
       act: ({ name, text, contentType, modified }) => putText(client, name, { text, contentType, modified }),
     });

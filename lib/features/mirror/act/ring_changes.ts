@@ -33,14 +33,7 @@ import { filterByAsking, findVersion, listVersions } from "../observe/ring_versi
 import type { Put, RingStep } from "../plan.ts";
 import { hasSwitchedBranch } from "../report/branch_switch.ts";
 import { undoText } from "../report/notes.ts";
-import {
-  isAddition,
-  prepareLocks,
-  tellAdded,
-  tellIgnoredLines,
-  tellLocks,
-  tellNewReaders,
-} from "../report/published_files.ts";
+import { isAddition, tellAdded, tellIgnoredLines, tellNewReaders } from "../report/published_files.ts";
 import { keepPrivate, publicText } from "../start/mirrored_place.ts";
 import { ConflictCopies, resolveClash } from "./conflict_copies.ts";
 import { stepsToSend } from "./ring_steps.ts";
@@ -284,7 +277,6 @@ export class RingChanges {
       if (!(error instanceof RingError)) throw error;
       return await this.#reconsider(steps, new Map(steps.map(({ name }) => [name, error])));
     }
-    const question = await prepareLocks(steps, this.#parts);
     const { sent, onlyHere } = await stepsToSend(steps, {
       ...this.#parts,
       remote,
@@ -336,7 +328,6 @@ export class RingChanges {
     await this.#reconsider(steps, failed);
     tellIgnoredLines(done, this.#parts);
     await tellAdded(done, this.#parts);
-    await tellLocks(question, this.#parts);
     if (done.length > 0) await this.#reportReverted(replacing.splice(0), remote);
   }
 

@@ -1,16 +1,10 @@
-/** Finds out which changes of a mirror publish or share files, or lock a domain, and tells the user. */
+/** Finds out which changes of a mirror publish or share files, and tells the user. */
 import { ReaderMap } from "../../../client/reader_map.ts";
 import { ruleBytesMax } from "../../../files/site/path_table.ts";
 import { isPublished } from "../../../protocol/internal_files/privacy.ts";
 import { folderAbove, foldersOf, isHeadersFile, namesText, parentOf } from "../../../protocol/records/name.ts";
 import { emptySha256 } from "../../../ring/file_record.ts";
-import {
-  askBeforeRules,
-  askReaders,
-  findNewLocks,
-  type ReadersQuestion,
-  reportOpened,
-} from "../../../sync/access/readers_report.ts";
+import { askReaders, reportOpened } from "../../../sync/access/readers_report.ts";
 import { ignoredLinesIn, isRuleFile, readFile } from "../../../sync/folder/site_rule_files.ts";
 import { judge, reportGains } from "../../../sync/send/judge.ts";
 import type { Step } from "../../../sync/send/step.ts";
@@ -147,23 +141,5 @@ export function tellIgnoredLines(done: readonly RingStep[], { place, tree, repor
     const size = tree.findFacts(name)?.size ?? 0;
     const bytes = size > ruleBytesMax ? undefined : readFile(tree.pathOf(name));
     for (const line of ignoredLinesIn({ path: name, name, size }, bytes)) report.warn(line);
-  }
-}
-
-/** Asks for the readers that an uploaded `_headers` may change. */
-export async function prepareLocks(
-  steps: readonly RingStep[],
-  { remote, place }: MirrorParts,
-): Promise<ReadersQuestion> {
-  return place.isPrivate ? {} : await askBeforeRules(remote, steps.filter(({ type }) => type === "put"));
-}
-
-/** Names the domains that those uploads have locked. */
-export async function tellLocks(
-  { before, ruled = [] }: ReadersQuestion,
-  { remote, report }: MirrorParts,
-): Promise<void> {
-  for (const line of await findNewLocks(remote, { before, ruled, after: await askReaders(remote, ruled) })) {
-    report.warn(line);
   }
 }

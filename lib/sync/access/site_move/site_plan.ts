@@ -20,7 +20,12 @@ import { lineOfRecord, listedFilesMax } from "../../../protocol/change_list.ts";
 import { isClosing, markerLine } from "../../../protocol/internal_files/marker.ts";
 import type { ListedMirror } from "../../../protocol/internal_files/mirror_list.ts";
 import { placeOf } from "../../../protocol/internal_files/names.ts";
-import { isPublished, linesOfPrivacy, siteNameOf } from "../../../protocol/internal_files/privacy.ts";
+import {
+  inheritsPasswords,
+  isPublished,
+  linesOfPrivacy,
+  siteNameOf,
+} from "../../../protocol/internal_files/privacy.ts";
 import { factOf, withFacts } from "../../../protocol/records/facts.ts";
 import {
   folderAbove,
@@ -416,7 +421,7 @@ export function findUnguarded({ privacy, files, headers }: RingSurvey, site: str
   const rules = { headersIn: (folder: string) => headers.get(folder), closed: undefined };
   const siteRules = { ...rules, headersIn: (folder: string) => folder === "" ? headers.get(site) : undefined };
   return files.map(({ name }) => name).filter((name) =>
-    topOf(name) !== site && isPublished(privacy, name) &&
+    inheritsPasswords({ ...privacy, site }, name) &&
     guardAmong(name, siteRules) !== undefined && guardAmong(name, rules) === undefined
   );
 }
