@@ -38,7 +38,10 @@ export function publicUrl(name: string, status: OwnStatus = {}): string {
   const path = name.replace(/(^|\/)index\.html$/, "$1");
   const pathIn = (folder: string) => encodeReference(path.startsWith(folder) ? path.slice(folder.length) : path);
   const domains = sites.filter(({ url }) => !isIp(new URL(url).hostname));
-  const domain = domains.find(({ folder }) => name.startsWith(folder)) ?? domains.find(({ folder }) => folder === root);
+  const domain = domains.find(({ folder }) => name.startsWith(folder)) ??
+    domains.find(({ folder }) => folder === root);
+  const isShown = name.startsWith(domain?.folder ?? root) || !status.namedOnly?.includes(topOf(name));
+  if (!isShown) return home + encodeReference(name);
   if (domain !== undefined) return domain.url + pathIn(domain.folder);
   const site = sites.find(({ folder }) => root === "" || folder === root);
   if (site === undefined || (status.page === undefined && !lacksFiles(status))) {

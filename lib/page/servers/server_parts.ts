@@ -1,4 +1,4 @@
-/** Puts the tab "Servers" together: the servers, their numbers, the mirrors and the notifications. */
+/** Puts the tab "Servers" together: the servers, their numbers, the sites, the mirrors and the notifications. */
 import { addRoute } from "../../status/state.ts";
 import type { Panel } from "../controls/panel.ts";
 import type { Toast } from "../controls/toast.ts";
@@ -12,11 +12,13 @@ import { NumbersPanel } from "./numbers.ts";
 import type { Ring } from "./ring.ts";
 import { ServerPanel } from "./server_panel.ts";
 import { ServersView } from "./servers_view.ts";
+import { SitesView } from "./sites_view.ts";
 
 export class ServerParts {
   readonly #ring: Ring;
   readonly #panel: Panel;
   readonly #servers = new ServersView();
+  readonly #sites = new SitesView();
   readonly #mirrors = new MirrorsView();
   readonly #serverPanel: ServerPanel;
   /** Browsers allow notifications only over HTTPS, and for pages from the same machine. */
@@ -41,6 +43,7 @@ export class ServerParts {
     this.#servers.show(servers, rest);
     this.#servers.showInvitation(this.#ring);
     find("access-open", HTMLElement).hidden = !this.#ring.isOwner || !this.#ring.hasSecret;
+    this.#sites.show(this.#ring);
     this.#mirrors.show(this.#ring);
     const chosen = servers.find(({ address }) => address === rest);
     if (chosen !== undefined) this.#serverPanel.show(chosen);
