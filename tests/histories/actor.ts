@@ -84,8 +84,10 @@ export interface Result {
   readonly failedTransfers?: readonly string[];
   /** The commands that have not named a server which lacks their revocation, or have named one without need. */
   readonly silentRevocations?: readonly string[];
-  /** The host names with a wrong site, and the wrong problems about them. */
+  /** The host names with a wrong site, and the wrong results of `ring domain`. */
   readonly wrongSites?: readonly string[];
+  /** The answers of one site that a write to another has changed, or that have the other's pages. */
+  readonly mixedSites?: readonly string[];
   /** The folders that an undo has left or lost, the permissions that it has reverted, and the links that stay behind. */
   readonly wrongFolders?: readonly string[];
   readonly revertedPermissions?: readonly string[];

@@ -24,6 +24,7 @@ import {
   mountedFolder,
   parentOf,
   passwordIn,
+  site as domain,
 } from "./names.ts";
 import { everybody, isBeforeGrant, isReaderOf, isWriterOf, type Person, type Visitor } from "./people.ts";
 import { Publications } from "./publications.ts";
@@ -194,14 +195,16 @@ export class PlaceRules {
   readonly closed: ReadonlySet<string>;
   /** The files that the owner has opened one by one. */
   readonly opened: ReadonlySet<string>;
+  /** The folders with a domain for which no password of the site folder counts. */
+  readonly apart: readonly string[];
   readonly #files: ReadonlyMap<string, RuleFile>;
   readonly #passwords: readonly { site: string; folder: string; member: Member; exempt: string | undefined }[];
 
   constructor(
     files: ReadonlyMap<string, RuleFile>,
-    { closed, opened }: Pick<PlaceRules, "closed" | "opened">,
+    { closed, opened, apart = [] }: Pick<PlaceRules, "closed" | "opened"> & Partial<Pick<PlaceRules, "apart">>,
   ) {
-    [this.closed, this.opened] = [closed, opened];
+    [this.closed, this.opened, this.apart] = [closed, opened, apart];
     this.#files = files;
     this.#passwords = [...files].flatMap(([name, { content }]) => {
       // In a bucket, the file has no effect.
@@ -251,7 +254,8 @@ export class PlaceRules {
   /** The password that decides about a file, and the folder of its `_headers`. */
   nearestPassword(name: string, site: string): { site: string; folder: string; member: Member } | undefined {
     const own = this.#passwordsAt(name).toSorted((a, b) => b.site.length - a.site.length);
-    const atSite = isWithin(name, site) ? [] : this.#passwordsAt(site + name).filter((one) => one.site === site);
+    const isOwn = [site, ...this.apart].some((folder) => isWithin(name, folder));
+    const atSite = isOwn ? [] : this.#passwordsAt(site + name).filter((one) => one.site === site);
     return own[0] ?? atSite[0];
   }
 
@@ -293,9 +297,11 @@ export class Model {
   hasHadSite = false;
   /** The last step that has changed a file or a rule. */
   lastChange: number | undefined;
+  readonly #hasDomain: boolean;
 
   constructor(setup: Pick<Setup, "isPrivate" | "site" | "hasMount" | "hasDomain">) {
     const { isPrivate, site } = setup;
+    this.#hasDomain = setup.hasDomain === true;
     this.privacy = site ? RingPrivacy.withSite(site) : isPrivate ? RingPrivacy.closed : RingPrivacy.public;
     this.rules = new PlaceRules(this.files, noMarks);
     this.folders = new MadeFolders(setup);
@@ -361,7 +367,8 @@ export class Model {
         : replaced?.author ?? "either";
       return [name, { ...seen, author, isData: author === "either" ? seen.isData : author === "guest" }];
     }));
-    const rules = new PlaceRules(authored, privacy.site ? noMarks : after.marks);
+    const apart = after.apart?.filter((folder) => this.#mayBeApart(folder, { files: authored, privacy })) ?? [];
+    const rules = new PlaceRules(authored, privacy.site ? { ...noMarks, apart } : after.marks);
     for (const name of changed) {
       const [file, fitting] = [authored.get(name), fittingOf(name)];
       const write = fitting.at(-1);
@@ -387,6 +394,20 @@ export class Model {
     this.hasHadSite ||= privacy.site !== undefined;
     if (intent.purges !== undefined) this.#purge(intent.purges);
     for (const name of intent.purgedNames ?? []) this.#purge(name);
+  }
+
+  /**
+   * Whether a folder may do without the passwords of the site folder. It has to have a domain, and none of its files may
+   * lose a password by that. A server decides this in the background, so before or after the writes of a step.
+   */
+  #mayBeApart(folder: string, after: { files: ReadonlyMap<string, RuleFile>; privacy: RingPrivacy }): boolean {
+    if (this.rules.apart.includes(folder)) return true;
+    return this.#hasDomain && folder === domain.folder && [this, after].some(({ files, privacy: { site } }) => {
+      const rules = new PlaceRules(files, noMarks);
+      const inherits = (name: string) =>
+        isWithin(name, folder) && rules.nearestPassword(name, site ?? "")?.site === site;
+      return site !== undefined && !files.keys().some(inherits);
+    });
   }
 
   #end(name: string): void {

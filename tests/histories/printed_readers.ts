@@ -1,6 +1,6 @@
 /** Holds every line that a command prints about readers against the model, and against what visitors really get. */
 import type { Readers } from "./model.ts";
-import { exemptedBy, isWithin, leafOf, site } from "./names.ts";
+import { exemptedBy, isWithin, leafOf } from "./names.ts";
 import { isReaderOf } from "./people.ts";
 import type { Evidence } from "./rules.ts";
 import { listOf } from "./view.ts";
@@ -34,7 +34,6 @@ export function* wrongSentences(evidence: Evidence): Generator<string> {
   yield* wrongGuests(evidence);
   if (reporting.has(command)) yield* wrongChanges(evidence);
   if (command === "move") yield* wrongLeftKeys(evidence);
-  if (command === "sync") yield* wrongDomains(evidence);
   if (command === "sync" || command === "publish") yield* wrongExempted(evidence);
 }
 
@@ -64,21 +63,6 @@ function* wrongLeftKeys({ result, intent, person, model, before }: Evidence): Ge
     const isDue = !shared && grant !== undefined && isWithin(grant.place, from) && (isOwner || name === person.name);
     if (isDue === result.text.includes(`The key "${name}" stays`)) continue;
     yield `it ${isDue ? "does not say" : "says"} that ${name} stays behind`;
-  }
-}
-
-/** A domain that a deploy from outside its folder has locked without a word, or that it names without a reason. */
-function* wrongDomains({ result, intent, setup, model, person, before, after }: Evidence): Generator<string> {
-  if (!result.isOk || !setup.hasDomain || model.privacy.site === site.folder) return;
-  const files = [...after.files].filter(([name]) => isWithin(name, site.folder) && leafOf(name) !== "_headers");
-  const isNamed = result.text.includes(`also locks ${site.name}`);
-  if (isNamed && files.length > 0 && files.every(([, { readers }]) => rankOf(readers) === 2)) {
-    yield `it says that ${site.name} is locked, but everybody reads its files`;
-  }
-  if (isNamed || intent.writes?.some(({ name }) => isWithin(name, site.folder) && leafOf(name) === "_headers")) return;
-  for (const [name, { readers }] of files) {
-    const isLocked = rankOf(readers) === 1 && before.files.get(name)?.readers.has("stranger");
-    if (isLocked && isReaderOf(person, name)) yield `it locks ${name}, and does not name ${site.name}`;
   }
 }
 

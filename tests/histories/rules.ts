@@ -143,8 +143,11 @@ export const rules = {
   /** A command names exactly the servers that have not stored its revocation. */
   revocations: ({ result }: Evidence) => result.silentRevocations ?? [],
 
-  /** A server refuses exactly the names whose sites only others show. After five minutes, that is a problem. */
+  /** Every server shows at a name what the last command or changed flag has said. An old flag undoes no command. */
   domains: ({ result }: Evidence) => result.wrongSites ?? [],
+
+  /** No write to one site changes an answer of another, and a new site is served only at its own names. */
+  sitesApart: ({ result }: Evidence) => result.mixedSites ?? [],
 
   /** The trash lists exactly the files that can come back (`trash.ts`). */
   trash: ({ result }: Evidence) => result.wrongTrash ?? [],

@@ -27,7 +27,7 @@ import { hurry, skip, waitUntil } from "./clock.ts";
 import { noteRequest } from "./coverage.ts";
 import { Faults, KilledError, type Stall } from "./faults.ts";
 import { type Fields, type HttpAnswer, HttpConnection, type HttpRequest } from "./http_connection.ts";
-import { encodePath, site } from "./names.ts";
+import { encodePath, site as domain } from "./names.ts";
 import { refusingAuthority, Webhook } from "./outside.ts";
 import { type Person, personWithKey, visitors } from "./people.ts";
 import { littleRoomBytes, type Setup } from "./script.ts";
@@ -211,9 +211,9 @@ export class Server {
     this.#running = { server, store: await store, url, web: new WebService(url) };
   }
 
-  /** Gives its next starts other values of `--domain`. They order no certificate. */
+  /** Gives its next starts other values of `--domain`. They name no authority. */
   changeDomains(domains: readonly Domain[]): void {
-    this.#options = { ...this.#options, web: { ...this.#options.web, domains, plainPort: 0 } };
+    this.#options = { ...this.#options, web: { ...this.#options.web, domains } };
   }
 
   /** Lets its next starts lack `--hidden`. */
@@ -294,12 +294,15 @@ export class Server {
   #route(person: Person, request: HttpRequest): HttpRequest {
     const { method, path, origin, fields } = request;
     if (origin !== undefined || fields?.host !== undefined) return request;
-    const { site, published = [] } = this.privacy;
+    const { site, published = [], namedOnly = [] } = this.privacy;
     if (site === undefined) return request;
     const isPublished = published.some((at) => path.startsWith(at) || path.startsWith(encodePath(at)));
     const isVisit = method === "GET" && person.name === person.visitor && isPublished;
     if (!isVisit) return { ...request, origin: "page" };
     if (path.startsWith(site)) return { ...request, path: path.slice(site.length) };
+    if (namedOnly.includes(domain.folder) && path.startsWith(domain.folder)) {
+      return { ...request, path: path.slice(domain.folder.length), fields: { ...fields, host: domain.name } };
+    }
     // The site's own file comes first at this path. restic's way of reading is left.
     const isTaken = this.store.look(decodeURIComponent(site + path).normalize()) !== undefined;
     return isTaken ? { ...request, origin: "page", fields: { ...fields, ...resticFields } } : request;
@@ -384,6 +387,9 @@ export class Server {
   }
 }
 
+/** Options for all servers of a ring. Only a server with `lastingFlags` or domains tells the others its flags. */
+type SharedOptions = Pick<ServerOptions, "lastingFlags">;
+
 /** The servers of one ring. */
 export class Ring implements AsyncDisposable {
   readonly servers: Server[] = [];
@@ -391,17 +397,19 @@ export class Ring implements AsyncDisposable {
   #secret = new Secret(Secret.generate());
   readonly #setup: Setup;
   readonly #folder: string | undefined;
+  readonly #options: SharedOptions;
   startedCount = 0;
 
-  private constructor(setup: Setup, folder: string | undefined) {
+  private constructor(setup: Setup, { folder, ...options }: SharedOptions & { folder: string | undefined }) {
+    this.#options = options;
     this.#setup = setup;
     this.#folder = folder;
     this.webhook = setup.hasWebhook && Webhook.open();
   }
 
   /** Starts a ring whose servers have their data below `folder`; without it, in memory. */
-  static async start(setup: Setup, folder?: string): Promise<Ring> {
-    const ring = new Ring(setup, folder);
+  static async start(setup: Setup, folder?: string, options: SharedOptions = {}): Promise<Ring> {
+    const ring = new Ring(setup, { folder, ...options });
     try {
       for (let count = 0; count < setup.servers; count++) {
         await ring.addServer({ hasFlag: count === 0 && setup.isPrivate === true });
@@ -516,7 +524,9 @@ export class Ring implements AsyncDisposable {
       web: {
         ip,
         port: 0,
-        ...(hasDomain && { domains: [site], plainPort: 0 }),
+        httpsPort: 0,
+        plainPort: 0,
+        ...(hasDomain && { domains: [domain] }),
         ...(number === 1 && flag && { site: flag }),
       },
       ...(defaultSite && { defaultSite }),
@@ -529,6 +539,7 @@ export class Ring implements AsyncDisposable {
       ...(hasHidden && reachable !== undefined && { isHidden: true }),
       ...(this.webhook && !lacksNotify && { notify: { url: this.webhook.urlFor(`server ${number}`) } }),
       ...(this.#setup.lacksCertificate && { authority: { directory: refusingAuthority } }),
+      ...this.#options,
       ...options,
     });
     server.faults.stall = stall;

@@ -208,7 +208,19 @@ const steps: readonly { readonly do: string; readonly [field: string]: unknown }
   { do: "fullServerSite", events: ["photos", "deploy", "deployAtFull", "absence"] },
   {
     do: "changeDomains",
-    events: [["harmless", 0], ["shop", 0], ["wait", 0], ["stop", 0], ["club", 1], ["dismiss", 0], ["forget", 0]],
+    events: [["harmless", 0], ["shop", 0], ["stop", 0], ["spa", 0], ["addClub", 0], ["start", 0], ["join", 0]],
+  },
+  { do: "changeDomains", events: [["shop", 0], ["removeShop", 1], ["gc", 0], ["start", 0], ["addShop", 1]] },
+  {
+    do: "twoSites",
+    servers: 2,
+    writes: [
+      { site: "www", change: "rewrites", isByKey: true, undoes: true },
+      { site: "www", change: "password", isByKey: true },
+      { site: "www", change: "exemption", undoes: true },
+      { site: "shop", change: "settings" },
+      { site: "shop", change: "delete", undoes: true },
+    ],
   },
   { do: "stopInDownload", other: "public" },
   { do: "openedFirewall", openTo: "all", second: "runs", isTold: false },

@@ -5,7 +5,7 @@
 import type { ProblemKind } from "../../lib/protocol/health.ts";
 import { isBackupLate } from "./backup_reports.ts";
 import type { Model } from "./model.ts";
-import { mountedFolder } from "./names.ts";
+import { mountedFolder, site } from "./names.ts";
 import type { Setup } from "./script.ts";
 import type { Ring } from "./servers.ts";
 import { findAway, type Trouble, type Truth } from "./status_model.ts";
@@ -28,6 +28,9 @@ export function truthAfter(
   if (setup.hasLittleRoom) mayHave("the ring has little room", "full", "room", "dropped");
   if (setup.mirrors) mayHave("a mirror is stuck", "mirror");
   else if (hasAbsentMirror(model)) mayHave("a mirror has not connected", "mirror");
+  if (setup.hasDomain && (model.privacy.hides(site.folder) || model.rules.closed.has(site.folder))) {
+    troubles.push({ text: "the folder of the domain is private", kinds: ["domain"], isSure: true });
+  }
   const isLate = isBackupLate(model);
   // A full ring cannot store a report.
   if (isLate === undefined || (setup.hasLittleRoom && isLate)) mayHave("a backup is late, or has failed", "backup");

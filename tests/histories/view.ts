@@ -61,6 +61,8 @@ export interface View {
   readonly markedFolders: ReadonlySet<string>;
   /** The exceptions in a private ring. */
   readonly published: ReadonlySet<string>;
+  /** The published folders for which the ring says that no password of the site folder counts. */
+  readonly apart?: readonly string[];
   /** The private files and folders, and the files with `public-read`. None in a ring with a site folder. */
   readonly marks: { readonly closed: ReadonlySet<string>; readonly opened: ReadonlySet<string> };
 }
@@ -129,6 +131,7 @@ export async function look(
       listed.filter(({ deleted }) => !deleted).flatMap(({ name }) => placeOf(name) ?? []).filter(isFolder),
     ),
     published: new Set(privacyOf(listed).published),
+    apart: privacyOf(listed).apart ?? [],
     marks: marksIn(hasSite ? [] : listed),
   };
 }

@@ -45,6 +45,7 @@ import type { StepKind } from "./step.ts";
 import { openedFirewall } from "./opened_firewall.ts";
 import { stopInDownload } from "./stop_in_download.ts";
 import { changeDomains } from "./domains.ts";
+import { twoSites } from "./two_sites.ts";
 import { splitDeploys } from "./split_deploys.ts";
 import { splitEdits } from "./split_edits.ts";
 import { storedArchive } from "./stored_archive.ts";
@@ -138,6 +139,7 @@ export const kinds: ReadonlyMap<string, StepKind> = new Map(
     rollbacks,
     splitDeploys,
     changeDomains,
+    twoSites,
     stopInDownload,
     openedFirewall,
     movedSite,

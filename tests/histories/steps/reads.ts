@@ -67,7 +67,7 @@ const reads = {
   log: all(...["log", "deploys"].map((word) => command(() => [word]))),
   status: command(() => ["status"]),
   verify: (actor) => hurry("the check ends", actor.ring("verify")),
-  settings: all(...[["private"], ["key", "list"], ["mount"]].map((words) => command(() => words))),
+  settings: all(...[["private"], ["key", "list"], ["mount"], ["domain"]].map((words) => command(() => words))),
   logins: all(
     ...["invite", "login"].map((word) => command(() => [word])),
     ...["pass", "logout", "end-login"].map((path) => request("POST", () => `_ring/${path}`)),
