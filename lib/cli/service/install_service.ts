@@ -13,6 +13,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Remote } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";
+import { settingsFileOf } from "../../protocol/internal_files/sites.ts";
 import { printable, quotePath, quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer, WebhookState } from "../../protocol/requests.ts";
 import { isHidden } from "../../ring/address.ts";
@@ -24,6 +25,7 @@ import { describeFlags, readLastingFlags } from "../../server/start/lasting_flag
 import { describeOthersFlags } from "../../status/problems.ts";
 import { exists, readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
+import { readSites } from "../../sync/ring_sites.ts";
 import { readCredentials, type TlsFiles } from "../connection/credential_files.ts";
 import { findRing } from "../connection/find_ring.ts";
 import type { CommandContext } from "../context.ts";
@@ -54,6 +56,9 @@ const timeoutMs = 10_000;
 
 /** The flags that outlast their lines in the settings: the server remembers them, or the ring has them. */
 const outlastingFlags = /^(keep-.*|domain|spa|no-clean-urls|cache-control)$/;
+
+/** The flags that need `--domain`. The server remembers them with its host names. */
+const authorityFlags = flagsOf(serverFlags).filter(({ needs }) => needs?.includes("domain")).map(({ name }) => name);
 
 /**
  * Installs and starts the service with these flags of `ring server`.
@@ -90,6 +95,7 @@ export async function installServer(
   const kept = findRecorded(data, { onlyRetention: true }).filter(({ name }) => !variables.has(variableOf(name)));
   const ended = findRecorded(data).filter(({ name }) =>
     ![...command.lastingFlags, ...kept].some((flag) => flag.name === name) &&
+    (!authorityFlags.includes(name) || variables.has(variableOf("domain"))) &&
     (!outlastingFlags.test(name) || name.startsWith("keep-") || command.options.endedFlags?.includes(name))
   );
   const startedAt = Math.floor(Date.now() / 1000);
@@ -127,7 +133,9 @@ export async function installServer(
  */
 export function chooseSettings(saved: string, args: readonly string[]): string {
   const place = { folder: Deno.cwd(), variables: readVariable };
-  const merged = mergeSettings(saved, { ...place, args });
+  const isNamed = args.some((word) => /^--?domain(=|$)/.test(word)) || Boolean(readVariable(variableOf("domain")));
+  const isTidied = !isNamed && !parseSettings(saved).has(variableOf("domain"));
+  const merged = mergeSettings(isTidied ? withoutFlags(saved, authorityFlags) : saved, { ...place, args });
   const variables = parseSettings(merged);
   const data = dataFolderOf(parseServerCommand([], (name) => variables.get(name)));
   const own = data === undefined ? undefined : unlessUnreadable(() => readSettings(data));
@@ -136,7 +144,6 @@ export function chooseSettings(saved: string, args: readonly string[]): string {
     advertise: variables.get(variableOf("advertise")) ?? own?.advertise,
   });
   const [before, after] = [addressesIn(parseSettings(saved)), addressesIn(variables)];
-  const isNamed = args.some((word) => /^--?domain(=|$)/.test(word)) || Boolean(readVariable(variableOf("domain")));
   const given = isNamed ? domainsIn(merged) : followAddress(domainsIn(merged), { before, after });
   // The server may have run by hand, or from a printed unit. If no domain is left, the installation names these.
   const noted = given.length === 0 ? [] : findRecorded(data).find(({ name }) => name === "domain")?.texts ?? [];
@@ -198,7 +205,11 @@ export function mergeSettings(
 
 /** The text of the settings without `--join`, and without `--merge`, which needs that flag. */
 export function withoutInvitation(text: string): string {
-  const names = ["join", "merge"].map(variableOf);
+  return withoutFlags(text, ["join", "merge"]);
+}
+
+function withoutFlags(text: string, flags: readonly string[]): string {
+  const names = flags.map(variableOf);
   return text.split("\n").filter((line) => !names.includes(settingPattern.exec(line)?.[1] ?? "")).join("\n");
 }
 
@@ -293,7 +304,10 @@ export async function printServiceHealth(print: (line: string) => void, options:
     for (const line of testLines(condition?.webhook)) print(line);
     if (health === undefined) return;
     const lacked = options.hasJoined
-      ? describeOthersFlags(health, status.id, { isHidden: isHidden(status.address) })
+      ? describeOthersFlags(health, status.id, {
+        isHidden: isHidden(status.address),
+        stored: (await remote.ask(readSites)).settings.get(settingsFileOf("")),
+      })
       : [];
     for (const line of [...lacked, ...verdictLines(health)]) print(line);
   } catch (error) {

@@ -21,7 +21,7 @@ import {
 } from "./alarms.ts";
 import { breakBackups } from "./failed_backups.ts";
 import { type DebianMachine, Town } from "./machines.ts";
-import { correctSlips, forgetDomain } from "./slips.ts";
+import { correctSlips, keepDomains } from "./slips.ts";
 import { liveThroughYears } from "./years.ts";
 
 const files = await makeProgramFiles(builtReach());
@@ -241,7 +241,7 @@ Deno.test("a ring at home, by the manual", async (t) => {
     }
   });
 
-  await t.step("--install names a domain that it drops", () => forgetDomain(spare));
+  await t.step("a new --domain, or a deleted line, drops no name and moves no port", () => keepDomains(spare));
 
   await t.step("a server that has left stays away after a reboot, and a purge keeps its data", async () => {
     await rented.reboot();

@@ -1,5 +1,5 @@
 /** Mistakes in the settings of a service. Each is refused with its remedy, and the service keeps its data. */
-import { assert, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import type { DebianMachine } from "./machines.ts";
 
 const install = "sudo ring service --install";
@@ -33,10 +33,23 @@ export async function correctSlips({ rented, home }: Record<"rented" | "home", D
     ${install} --data /mnt/disk/ring && sudo ring get www/index.html`);
 }
 
-/** Names only the new one of two domains. */
-export async function forgetDomain(machine: DebianMachine): Promise<void> {
+/** Names only the new one of two domains, deletes their line from the settings, and then ends them for this server. */
+export async function keepDomains(machine: DebianMachine): Promise<void> {
+  const bothNames = `[ "$(sudo ring domain | grep -c '^[ab].test ')" = 2 ]`;
+  const ports = "ss -ltnH | awk '{ print $4 }' | grep -E ':(80|443|[89]043)$' | sort";
   await machine.type(`${install} --domain a.test --agree --acme https://127.0.0.1:14000/`);
-  const output = await machine.type(`${install} --domain b.test=b/`);
-  assert(output.includes("keeps --domain a.test"), output);
+  await machine.type(`${install} --domain b.test=b/`);
   await machine.type(`sudo grep 'RING_DOMAIN="a.test b.test=b/"' /etc/ring.env`);
+  await machine.until(bothNames);
+
+  const before = await machine.type(ports);
+  await machine.type("sudo sed -i /RING_DOMAIN/d /etc/ring.env && sudo systemctl restart ring");
+  const output = await machine.type(install);
+  assert(!output.includes("no longer has"), output);
+  assertEquals(await machine.type(ports), before);
+  await machine.type(bothNames);
+
+  await machine.type(`${install} --no-domain && ${bothNames}`);
+  await machine.until("sudo ring domain | grep 'does not serve it, as it has had --no-domain'");
+  await machine.type("! ss -ltn | grep ':443 '");
 }
