@@ -43,7 +43,7 @@ const remedies: Partial<Record<CommandKind["type"], (names: string) => string>> 
 /** The error for an undo without an ID after such a command. */
 export function lastCommandText(origin: Origin): string {
   const kind = commandKindOf(origin);
-  const remedy = remedies[kind.type]?.("names" in kind ? kind.names : "…");
+  const remedy = remedies[kind.type]?.(("names" in kind ? kind.names : undefined) ?? "…");
   return [
     `The last command is "${origin.what ?? ""}", which cannot be undone, so nothing was changed`,
     ...remedy === undefined ? [] : [remedy],
