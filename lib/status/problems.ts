@@ -22,7 +22,7 @@ const urgentKinds: readonly string[] = [
   "certificate",
 ];
 
-/** The lasting flags that reach all servers through the ring. */
+/** The lasting flags that reach all servers through the ring, unless `--domain` names only IP addresses. */
 const domainFlags = /^(domain|agree|email|acme(-ca)?)$/;
 
 /** Those about visitors. A hidden server needs none, as the internet cannot reach it. */
@@ -79,7 +79,7 @@ export function startStep({ isLocal }: { readonly isLocal: boolean }): string {
  * `stored` are the settings of the site folder that the ring has.
  */
 export function describeOthersFlags(
-  { servers }: Health,
+  { servers, domains = [] }: Health,
   self: string,
   { isHidden = false, stored = {} }: { readonly isHidden?: boolean; readonly stored?: SiteSettings | undefined } = {},
 ): string[] {
@@ -90,7 +90,9 @@ export function describeOthersFlags(
   const own = servers.find(({ id }) => id === self)?.flags ?? [];
   const lacked = [...new Set(servers.flatMap(({ flags = [] }) => flags))]
     .filter((name) => !own.includes(name) && inRing.get(name) === undefined)
-    .filter((name) => !domainFlags.test(name) && !(isHidden && visitorFlags.test(name)))
+    .filter((name) =>
+      domainFlags.test(name) ? !isHidden && domains.length === 0 : !(isHidden && visitorFlags.test(name))
+    )
     .map((name) => `--${name}`);
   return lacked.length === 0 ? [] : [`Other servers have flags that this one lacks: ${lacked.join(", ")}`];
 }

@@ -153,6 +153,14 @@ async function add(context: CommandContext, given: GivenFlags): Promise<Outcome>
   const records = await context.ask(readSites);
   const isAgreed = records.authority !== undefined || ring.domains.length > 0;
   const authority = await readAuthority(given, { stored: records.authority, isAgreed });
+  const moved = ring.domains.find((domain) =>
+    names.includes(domain.name) && !domain.redirect && (domain.folder === ring.site ? "" : domain.folder) !== folder
+  );
+  if (moved !== undefined) {
+    const shown = moved.folder || (ring.site ?? "/");
+    const refusal = `Nothing was changed, as ${moved.name} shows ${shown}`;
+    assertConsent(`Take ${shown} away from ${moved.name}?`, { yes: given.has("yes"), refusal });
+  }
   const opens = folder !== "" && !isPublished(ring, folder);
   if (opens) await confirmOpening(context, { folder, yes: given.has("yes") });
 

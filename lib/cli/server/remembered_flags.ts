@@ -52,7 +52,7 @@ export function readWithRemembered(
     const former = others.find(({ name }) => name === "domain")?.texts ?? [];
     const command = readServerFlags(withFormerDomains(given, former).withRemembered(remembered), variables);
     const own = command.lastingFlags.filter(({ name }) => given.has(name));
-    const options = { ...command.options, ...damage };
+    const options = { ...command.options, ...damage, ...isComplete && { hasAllFlags: true } as const };
     return { ...command, options, lastingFlags: [...own, ...kept], remembered };
   } catch (error) {
     throw explainRemembered(error, remembered);

@@ -20,8 +20,9 @@ import { isHidden } from "../../ring/address.ts";
 import { ignoring } from "../../runtime/errors.ts";
 import { readVariable } from "../../runtime/permissions.ts";
 import { leftFile, serviceFolder } from "../../runtime/system/service_files.ts";
-import { type LastingFlag, ServerError } from "../../server/options.ts";
+import { type LastingFlag, ServerError, type ServerOptions } from "../../server/options.ts";
 import { describeFlags, readLastingFlags } from "../../server/start/lasting_flags.ts";
+import { findOverruled, type SiteFlags, siteFlagsOf } from "../../server/domains/site_flags.ts";
 import { describeOthersFlags } from "../../status/problems.ts";
 import { exists, readPrivateFile, writePrivateFile } from "../../sync/folder/write_file.ts";
 import { LocalError } from "../../sync/local_error.ts";
@@ -29,6 +30,7 @@ import { readSites } from "../../sync/ring_sites.ts";
 import { readCredentials, type TlsFiles } from "../connection/credential_files.ts";
 import { findRing } from "../connection/find_ring.ts";
 import type { CommandContext } from "../context.ts";
+import { UsageError } from "../errors.ts";
 import { describeFailure } from "../failure.ts";
 import { flagsOf, parseFlags } from "../flags/parse_flags.ts";
 import { variableOf } from "../flags/variables.ts";
@@ -113,6 +115,7 @@ export async function installServer(
     if (ended.length > 0) print(`it no longer has ${printable(describeFlags(ended))}`);
     return await printServiceHealth(print, {
       hasJoined,
+      ...optional("siteFlags", siteFlagsIn(before.get(settingsFile) ?? "", command.options)),
       testsWebhook: args.some((word) => /^--?notify(=|$)/.test(word)),
       hasDomain: command.authority !== undefined,
       tls: command.tls,
@@ -153,6 +156,16 @@ export function chooseSettings(saved: string, args: readonly string[]): string {
     args: domains.map((text) => `--domain=${text}`),
     variables: () => undefined,
   });
+}
+
+/** The flags about sites in the new and in the saved settings; `undefined` if those have none, or are not valid. */
+function siteFlagsIn(saved: string, options: Partial<ServerOptions>): ServiceOptions["siteFlags"] {
+  const variables = parseSettings(saved);
+  const former = ignoring([UsageError], () => parseServerCommand([], (name) => variables.get(name)));
+  const start = { last: undefined, hasRun: false, pagePort: undefined };
+  const last = former && siteFlagsOf(former.options, start);
+  if (last === undefined || last.domains.length + Object.keys(last.settings).length === 0) return undefined;
+  return { own: siteFlagsOf(options, start), last };
 }
 
 function domainsIn(settings: string): readonly string[] {
@@ -275,6 +288,7 @@ interface ServiceOptions {
   readonly hasDomain: boolean;
   /** Whether the command has told the server to join a ring. */
   readonly hasJoined?: boolean;
+  readonly siteFlags?: { readonly own: SiteFlags; readonly last: SiteFlags };
   /** Whether the command has named `--notify`. A new URL is tested in any case. */
   readonly testsWebhook?: boolean;
   readonly tls?: TlsFiles | undefined;
@@ -303,6 +317,11 @@ export async function printServiceHealth(print: (line: string) => void, options:
     }
     for (const line of testLines(condition?.webhook)) print(line);
     if (health === undefined) return;
+    const { siteFlags: flags } = options;
+    const overruled = flags ? findOverruled(flags.own, { ...flags, records: await remote.ask(readSites) }) : [];
+    if (overruled.length > 0) {
+      print(`the ring's settings overrule ${overruled.join(", ")}: change them with sudo ring domain add or set`);
+    }
     const lacked = options.hasJoined
       ? describeOthersFlags(health, status.id, {
         isHidden: isHidden(status.address),

@@ -12,6 +12,7 @@ import { isIP } from "node:net";
 import { asName, listOf, objectOf, optional, readCount, readTrue, textUpTo } from "../../protocol/field.ts";
 import { domainsMax } from "../../protocol/health.ts";
 import {
+  isRemoved,
   readAuthority,
   readSettings,
   settingsFileOf,
@@ -50,7 +51,7 @@ export interface SiteWrite {
 
 /** The flags in the options of a server. `last` are those of its last start with this release. */
 export function siteFlagsOf(
-  { web = {}, authority, endedFlags = [] }: ServerOptions,
+  { web = {}, authority, endedFlags = [], hasAllFlags }: Partial<ServerOptions>,
   { last, hasRun, pagePort, sitePort }: {
     last: SiteFlags | undefined;
     hasRun: boolean;
@@ -76,7 +77,8 @@ export function siteFlagsOf(
         ...optional("ringHttpPort", ringHttpPort),
         ...optional("sitePort", sitePort),
       },
-    ...domains.length === 0 && (endedFlags.includes("domain") || last?.declines) && { declines: true },
+    ...domains.length === 0 && (endedFlags.includes("domain") || (!hasAllFlags && last?.declines)) &&
+      { declines: true },
     ...(last === undefined ? hasRun : last.isOlder) && { isOlder: true },
   };
 }
@@ -101,6 +103,24 @@ export function planCommands(
     )),
     ...named.map(({ name, folder }) => ({ file: siteFiles.names + name, fields: { folder } })),
   ];
+}
+
+/** The flags that are unchanged, and so write nothing, although a record says otherwise. */
+export function findOverruled(
+  own: SiteFlags,
+  { last, records }: { last: SiteFlags; records: SiteRecords },
+): readonly string[] {
+  const removed = own.domains.filter(({ name }) => {
+    const record = records.names.get(name);
+    return record !== undefined && isRemoved(record) && last.domains.some((one) => one.name === name);
+  });
+  const stored = records.settings.get(settingsFileOf("")) ?? {};
+  const settings = (["spa", "cleanUrls", "cacheControl"] as const).filter((key) => {
+    const value = own.settings[key];
+    return value !== undefined && value === last.settings[key] && value !== (stored[key] ?? value);
+  });
+  const flags = { spa: "--spa", cleanUrls: "--no-clean-urls", cacheControl: "--cache-control" };
+  return [...removed.map(({ name }) => `--domain ${name}`), ...settings.map((key) => flags[key])];
 }
 
 /** The copies of one server's flags. `servers` are the flags of all members. */

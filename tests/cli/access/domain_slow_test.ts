@@ -59,6 +59,7 @@ testHosting("a bad name or flag gets a clear error, and changes nothing", async 
     ),
     ["add 203.0.113.7", "start that with --domain 203.0.113.7"],
     ["add www.shop.test --www", "give the name without www."],
+    ["add club.test --folder shop/", "as club.test shows www/"],
     ["add shop.test --folder shop/inner/", "--folder needs a top-level folder"],
     ["add shop.test --folder /", "--folder needs a top-level folder"],
     ["add shop.test --folder ../", ".."],

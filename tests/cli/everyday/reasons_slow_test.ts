@@ -174,7 +174,10 @@ Deno.test("a new server is not told of the flags that it gets from the ring", ()
   const flags = ["domain", "agree", "acme", "spa", "no-clean-urls", "cache-control", "listing", "cors"];
   const health = healthWith({ a: {}, b: { condition: { since: {}, flags } } });
   const stored = { spa: true, cleanUrls: true };
-  assertMatch(describeOthersFlags(health, "a", { stored }).join(), /lacks: --cache-control, --listing, --cors$/);
+  const named = { ...health, domains: [{ name: "club.test", folder: "", servers: [] }] };
+  assertMatch(describeOthersFlags(named, "a", { stored }).join(), /lacks: --cache-control, --listing, --cors$/);
+  // Without a name in the ring, that `--domain` is an IP address.
+  assertMatch(describeOthersFlags(health, "a", { stored }).join(), /lacks: --domain, /);
   assertEquals(describeOthersFlags(health, "b"), []);
 });
 

@@ -1,8 +1,9 @@
 /** Which records the flags of a server write. */
 import { assertEquals } from "@std/assert";
 import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
-import { decodeSites } from "../../../lib/protocol/internal_files/sites.ts";
+import { decodeSites, settingsFileOf, siteFiles } from "../../../lib/protocol/internal_files/sites.ts";
 import {
+  findOverruled,
   planCommands,
   planCopies,
   type SiteFlags,
@@ -41,6 +42,7 @@ const starts: readonly (readonly [string, Partial<ServerOptions>, SiteFlags | un
   ],
   ["--no-domain declines all names", { endedFlags: ["domain"] }, withClub, { ...none, declines: true }],
   ["--no-domain lasts", {}, { ...none, declines: true }, { ...none, declines: true }],
+  ["in a service, it ends with its line", { hasAllFlags: true }, { ...none, declines: true }, none],
   ["--domain ends it", { web: { domains: [club] }, authority }, { ...none, declines: true }, {
     ...withClub,
     pagePort: 8043,
@@ -54,6 +56,15 @@ for (const [name, options, last, expected] of starts) {
     assertEquals(siteFlagsOf({ ip: "127.0.0.1", ...options }, { last, hasRun: true, pagePort: 8043 }), expected);
   });
 }
+
+Deno.test("a record overrules only the flags that are unchanged, and differ from it", () => {
+  const records = decodeSites(
+    new Map([[siteFiles.names + shop.name, "{}"], [settingsFileOf(""), '{"spa":true,"cacheControl":"no-store"}']]),
+  );
+  const own = { ...withShop, settings: { spa: false, cleanUrls: false, cacheControl: "no-store" } };
+  assertEquals(findOverruled(own, { last: own, records }), ["--domain shop.test", "--spa"]);
+  assertEquals(findOverruled(own, { last: withClub, records }), []);
+});
 
 const commands: readonly (readonly [string, last: SiteFlags, own: SiteFlags, Records])[] = [
   ["unchanged flags", { ...withShop, settings: { spa: true } }, { ...withShop, settings: { spa: true } }, {}],
