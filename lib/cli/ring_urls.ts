@@ -1,4 +1,4 @@
-/** Turns the URL of a file or a folder into its name in the ring: the inverse of `urlOf` (`lib/sync/places.ts`). */
+/** Turns the URL of a file or a folder into its name in the ring: the inverse of `urlOf` (`lib/sync/ring_paths.ts`). */
 import type { RingClient } from "../client/client.ts";
 import { RingError } from "../client/ring_error.ts";
 import { unescape } from "node:querystring";

@@ -5,7 +5,7 @@ import { messageOf } from "../runtime/errors.ts";
 import { RingError } from "./ring_error.ts";
 import { ConnectionError } from "../protocol/wire/byte_stream.ts";
 import { HandshakeError } from "../protocol/wire/handshake.ts";
-import { formatInvitation, type Invitation, invitationEnd } from "../protocol/wire/invitation.ts";
+import { formatInvitation, type Invitation, invitationExpiry } from "../protocol/wire/invitation.ts";
 import { type Apply, redeem, type Redeemed } from "../protocol/wire/redeem.ts";
 import type { Secret } from "../protocol/wire/secret.ts";
 import type { Address } from "../ring/address.ts";
@@ -18,7 +18,7 @@ export function makeInvitation(
   secret: Secret,
   { address, validMs = validMsDefault }: { address: Address; validMs?: number | undefined },
 ): string {
-  return formatInvitation(secret, { address, end: invitationEnd(Date.now() + validMs) });
+  return formatInvitation(secret, { address, end: invitationExpiry(Date.now() + validMs) });
 }
 
 /**

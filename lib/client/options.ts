@@ -58,7 +58,7 @@ export interface ConnectOptions {
   readonly madePrivate?: Set<string>;
   /** Gets each sentence about links that a write has moved, ended or brought back. */
   readonly onLinkNews?: (sentence: string) => void;
-  /** Gets the servers that have not stored a write which ends an access (`unreached` in an answer). */
+  /** Gets the servers that have not stored a write which revokes access (`unreached` in an answer). */
   readonly onUnreached?: (servers: readonly UnreachedServer[]) => void;
 }
 
@@ -99,7 +99,7 @@ export interface PutOptions {
   readonly spare?: boolean;
   /** The name of the file of which this is a copy: the server keeps the copy private if that is. */
   readonly source?: string;
-  /** The readers of the content. The server makes the file private if its place lets others in. */
+  /** The readers of the content. The server makes the file private if its path lets others in. */
   readonly readers?: Readers;
   /** Whether a mirror puts the file: `ring sync` spares it, unless a deploy has put the file that it replaces. */
   readonly mirrored?: boolean;
@@ -111,7 +111,7 @@ export interface PutOptions {
   readonly before?: Stamp;
   /** As in {@linkcode RingClient.offer}: after a break, the server keeps what has arrived. */
   readonly transfer?: string;
-  /** With `transfer`: the body has only the gaps of this patch (`lib/protocol/pieces.ts`). */
+  /** With `transfer`: the body has only the gaps of this patch (`lib/protocol/chunks.ts`). */
   readonly patch?: PutPatch;
 }
 

@@ -12,7 +12,7 @@ import { describeUnreached } from "../protocol/unreached.ts";
 import { reachableAddresses } from "../protocol/wire/entrances.ts";
 import { HttpAnswerError } from "../protocol/wire/protocol_error.ts";
 import { Route } from "../protocol/wire/stall.ts";
-import { needsStandIn, standInsOf } from "../protocol/wire/stand_ins.ts";
+import { needsProxy, proxiesOf } from "../protocol/wire/proxies.ts";
 import { type Address, isHidden, localAddressOf } from "../ring/address.ts";
 import { type ConnectOptions, RingClient } from "./client.ts";
 import { connectToFirst } from "./first_answer.ts";
@@ -75,14 +75,14 @@ export class Remote {
   #answering: Address | undefined;
   /** The only server to use, while {@linkcode useServerWithSpace} is in force. */
   #withSpace: Address | undefined;
-  /** The servers that pass connections on to a stand-in, or to a server with space, if that is hidden. */
+  /** The servers that pass connections on to a proxy, or to a server with space, if that is hidden. */
   #relays: readonly Address[] = [];
   /** Present while {@linkcode outlastRestarts} is in force. */
   #restarts: Restarts | undefined;
   #routes = new Map<Address, Route>();
   #hasAskedForServers = false;
-  /** Whether {@linkcode useStandIn} has needed another server, and none was alive. */
-  #lacksStandIn = false;
+  /** Whether {@linkcode useProxy} has needed another server, and none was alive. */
+  #lacksProxy = false;
   /** How many calls of {@linkcode keepConnection} are in force. */
   #keepers = 0;
   /** The connection for the next request, and since when it is unused. */
@@ -202,7 +202,7 @@ export class Remote {
   /** Gets the sentences about the side effects of a write, such as a link that it has ended. A subclass can print them. */
   protected warn(_text: string): void {}
 
-  /** Gets the servers that have not stored a write which ends an access. A subclass can report them later. */
+  /** Gets the servers that have not stored a write which revokes access. A subclass can report them later. */
   protected noteUnreached(servers: readonly UnreachedServer[]): void {
     this.#warnOnce(describeUnreached(servers));
   }
@@ -234,14 +234,14 @@ export class Remote {
    * Uses another server from now on if the server lacks files or versions: it cannot answer requests about older
    * versions then. Stays with that server if no other one answers.
    */
-  async useStandIn({ onlyIfFull = false } = {}): Promise<void> {
+  async useProxy({ onlyIfFull = false } = {}): Promise<void> {
     const status = await this.status();
     if (onlyIfFull && !status.readOnly) return;
-    const addresses = standInsOf(status);
-    this.#lacksStandIn = needsStandIn(status) && addresses.length === 0;
+    const addresses = proxiesOf(status);
+    this.#lacksProxy = needsProxy(status) && addresses.length === 0;
     if (addresses.length === 0) return;
     const state = status.readOnly ? "is full and lacks files" : "is catching up";
-    const lack = `${localAddressOf(status.address)} ${needsStandIn(status) ? state : "has evicted older versions"}`;
+    const lack = `${localAddressOf(status.address)} ${needsProxy(status) ? state : "has evicted older versions"}`;
     try {
       const address = await this.#findAnswering(addresses, status.members);
       this.remark(`${lack}, using ${localAddressOf(address)}`);
@@ -435,10 +435,10 @@ export class Remote {
       try {
         return await this.ask(request);
       } catch (error) {
-        if (this.#lacksStandIn && isUnavailable(error)) {
+        if (this.#lacksProxy && isUnavailable(error)) {
           // The other servers may have been comparing their files for a moment.
-          await this.useStandIn();
-          if (!this.#lacksStandIn) continue;
+          await this.useProxy();
+          if (!this.#lacksProxy) continue;
         }
         if (!(error instanceof BusyError)) throw error;
         if (!isNoted) this.remark(remark);

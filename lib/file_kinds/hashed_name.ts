@@ -104,7 +104,7 @@ function mayBeHash(part: string): boolean {
 /** Whether a text has capitals inside, and does not consist of words and a last number, as `apiKeys2` does. */
 function mayBeBase64(text: string): boolean {
   if (text.length < 6 || !/.[A-Z]/.test(text)) return false;
-  const pieces = text.replace(/\d+$/, "").match(piecePattern) ?? [];
+  const pieces = text.replace(/\d+$/, "").match(tokenPattern) ?? [];
   return pieces.some((piece) => piece.length < 2 || !/[aeiouy]/i.test(piece) || consonants.test(piece));
 }
 
@@ -122,7 +122,7 @@ const syllable =
   /^(?:[b-df-hj-np-tv-z]|[bcdfgkpt]r|[bcfgkps]l|[cgpstw]h|s[ckmnptw]|[dt]w|[gk]n|qu|sch|scr|shr|spl|spr|str|thr)?[aeiouy]/i;
 
 /** Words, groups of capitals, and numbers. */
-const piecePattern = /[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+/g;
+const tokenPattern = /[A-Z]?[a-z]+|[A-Z]+(?![a-z])|\d+/g;
 
 function isWord(piece: string): boolean {
   return piece.length >= 3 && syllable.test(piece);
@@ -134,7 +134,7 @@ function isWord(piece: string): boolean {
  */
 function isRandomBase64(hash: string): boolean {
   if (/\d{3}|\dx\d\d|\d\dx\d/.test(hash)) return false;
-  const parts = hash.split(/[-_]/).map((part) => part.match(piecePattern) ?? []);
+  const parts = hash.split(/[-_]/).map((part) => part.match(tokenPattern) ?? []);
   return parts.some((pieces) => pieces.length >= 3) && !parts.flat().some(isWord);
 }
 
@@ -143,7 +143,7 @@ function isRandomBase64(hash: string): boolean {
  * two characters. That is so for one of twenty random hashes.
  */
 function isWords(hash: string): boolean {
-  const pieces = hash.match(piecePattern) ?? [];
+  const pieces = hash.match(tokenPattern) ?? [];
   const numbers = pieces.filter((piece) => /\d/.test(piece)).length;
   if (!/.[A-Z]/.test(hash) && numbers < 3) return true;
   const known = pieces.filter((piece, index) =>

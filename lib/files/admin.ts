@@ -18,7 +18,7 @@ import type {
 import type { ListedPreview } from "../protocol/wire/deploy_messages.ts";
 import type { FileRecord } from "../ring/file_record.ts";
 import { Turns } from "../runtime/turn.ts";
-import type { ProtectedPlace } from "../storage/versions/version_choice.ts";
+import type { ProtectedPath } from "../storage/versions/version_choice.ts";
 import type { Computers } from "./access/computers.ts";
 import type { RingPrivacy } from "./access/ring_privacy.ts";
 import type { Files, Refused } from "./backend.ts";
@@ -60,8 +60,8 @@ export interface Admin {
   relink(key: FileRecord, place: string): Promise<void>;
   /** Purges deleted files (`trash/empty_trash.ts`). */
   emptyTrash(ask: EmptyRequest): Promise<EmptyAnswer | ErrorAnswer>;
-  /** The places of the last copies that this server protects, the largest first. */
-  listProtected(): readonly ProtectedPlace[];
+  /** The paths of the last copies that this server protects, the largest first. */
+  listProtected(): readonly ProtectedPath[];
   /** Opens the preview whose list has this hash, or returns why it cannot be opened. */
   openPreview(list: string): Promise<Preview | Refused>;
   /** The hash of the preview that a name leads to. `alias` is the name with its token. */
@@ -70,7 +70,7 @@ export interface Admin {
   listPreviews(): Promise<readonly ListedPreview[]>;
   /** Publishes the preview whose list has this hash. */
   publish(list: string): Promise<FileAnswer>;
-  /** Ends that preview, and the earlier ones of its name. */
+  /** Revokes that preview, and the earlier ones of its name. */
   endPreview(list: string): Promise<FileAnswer>;
   /** Lists the deploys of sites, and makes one live again. Both throw a `ResourceError` to refuse. */
   listDeploys(ask: Omit<DeploysRequest, "type">): Promise<Pick<DeploysAnswer, "deploys" | "next">>;

@@ -33,7 +33,7 @@ export interface Requester extends Origin {
   readonly computerId?: string | undefined;
   /** Whether it has a link: its files are only data (`lib/protocol/records/guest_files.ts`). */
   readonly isGuest?: boolean;
-  /** Present if it has a key or a link: whether that may read a place. */
+  /** Present if it has a key or a link: whether that may read a path. */
   readonly mayRead?: (place: string) => boolean;
   /** Whether its request is a stream of HTTP/2: a body that is not read blocks the others of its connection. */
   readonly sharesConnection?: true;

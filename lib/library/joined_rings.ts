@@ -66,8 +66,8 @@ export class JoinedRings {
   }
 
   /**
-   * Finds the key that a later join of the same ring has saved. A join ends the earlier key a moment before it saves the
-   * new one, so with `waits`, this looks again for a second.
+   * Finds the key that a later join of the same ring has saved. A join revokes the earlier key a moment before it saves
+   * the new one, so with `waits`, this looks again for a second.
    *
    * @throws {LocalError} if a file cannot be read.
    */

@@ -1,6 +1,6 @@
 /**
  * The audience of a name: who can read a file there, apart from the owner and keys. It decides which files an upload
- * leaves out (`records/excluded_names.ts`). The server finds it (`lib/files/access/place_audiences.ts`).
+ * leaves out (`records/excluded_names.ts`). The server finds it (`lib/files/access/path_audiences.ts`).
  */
 
 /**
@@ -13,7 +13,7 @@ export const audienceKinds = ["visitors", "guests", "nobody", "unknown"] as cons
 export type Audience = typeof audienceKinds[number];
 
 /** A file, a folder with a slash at its end, or all files; and its audience. */
-export interface PlaceAudience {
+export interface PathAudience {
   readonly place: string;
   readonly audience: Audience;
 }

@@ -68,7 +68,7 @@ const readPreview = objectOf({}, {
   isFixed: readTrue,
   /** The IP address of the client that made the preview, or the name of its key. The server adds it, and all below. */
   by: textUpTo(addressLengthMax),
-  /** The stamp of that key, or the ID of the client's computer. The preview ends with it. */
+  /** The stamp of that key, or the ID of the client's computer. The preview is revoked with it. */
   keyStamp: readStamp,
   computerId: textUpTo(addressLengthMax),
   /** Random digits. */
@@ -81,7 +81,7 @@ const readPreview = objectOf({}, {
 export const listedFilesMax = 100_000;
 
 /** About how many bytes of a list are encoded or decoded at a time. */
-const pieceBytes = 64 * 1024;
+const chunkBytes = 64 * 1024;
 
 const lineEnd = "\n".charCodeAt(0);
 
@@ -91,15 +91,15 @@ export const listBytesMax = 64 * 1024 * 1024;
 /** The most users with a password for one file: as many as fit into a `_headers`. */
 const usersMax = 300_000;
 
-/** The readers of a content, besides clients with the ring's secret or with a key for its place. */
+/** The readers of a content, besides clients with the ring's secret or with a key for its path. */
 export type Readers = ReturnType<typeof readReaders>;
 export const readReaders = objectOf({
   /** The protected file itself, or its protected folder, with a slash at the end; empty for all files. */
   place: textUpTo(nameBytesMax + 1),
 }, {
-  /** The SHA-256 of each `name:password` that opens it. If absent, any password of its place does. */
+  /** The SHA-256 of each `name:password` that opens it. If absent, any password of its path does. */
   users: listOf(readDigest, usersMax),
-  /** The place is private: it stays closed when its passwords are removed. */
+  /** The path is private: it stays closed when its passwords are removed. */
   isPrivate: readTrue,
   /** Only in the text of a list, in place of `users`. */
   sameUsers: readTrue,
@@ -152,7 +152,7 @@ export function* encodeParts(files: Iterable<ListedFile>, preview?: PreviewFacts
     if (users !== undefined) lastUsers = users;
     const line = { name, replaces, sha256, size, contentType, modified, more, moved, readers };
     text += `${JSON.stringify(line)}\n`;
-    if (text.length < pieceBytes) continue;
+    if (text.length < chunkBytes) continue;
     yield encoder.encode(text);
     text = "";
   }
@@ -194,8 +194,8 @@ export class ListDecoder {
 
   /** Decodes the lines that end in the next chunk, some at a time: all at once would block the event loop. */
   *decode(chunk: Uint8Array): Generator<ListedFile> {
-    for (let start = 0; start < chunk.length; start += pieceBytes) {
-      const piece = chunk.subarray(start, start + pieceBytes);
+    for (let start = 0; start < chunk.length; start += chunkBytes) {
+      const piece = chunk.subarray(start, start + chunkBytes);
       const end = piece.lastIndexOf(lineEnd);
       if (end !== -1) {
         this.#rest.push(piece.subarray(0, end));

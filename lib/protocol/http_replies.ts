@@ -3,7 +3,7 @@
  * nothing: the same program has sent it. A time is a number of milliseconds since 1970, or a text as in ISO 8601.
  */
 import type { FileRecord } from "../ring/file_record.ts";
-import type { PlaceAudience } from "./audiences.ts";
+import type { PathAudience } from "./audiences.ts";
 import type { Coded } from "./codes.ts";
 import type { AccessKey } from "./internal_files/access_key.ts";
 import type { MirrorList } from "./internal_files/mirror_list.ts";
@@ -36,7 +36,7 @@ type Content = Pick<FileRecord, "size" | "sha256" | "contentType">;
 export interface Replies {
   "access": { folder: string; withPrivateFlag?: readonly string[] };
   "access.json": AccessList;
-  "audiences.json": { audiences: readonly PlaceAudience[] };
+  "audiences.json": { audiences: readonly PathAudience[] };
   "protected.json": Maybe<{ largest: { place: string; bytes: number; areDeleted: boolean; upTo: string } }>;
   "deleted.json": Part<Record<"files" | "others" | "folders", readonly Deleted[]>> & Maybe<{ earlier: string }>;
   "empty": Part<{ purged: number; skipped: readonly string[]; deploys?: readonly string[] | undefined }>;
@@ -71,7 +71,7 @@ export interface Replies {
   "relink": { name: string };
   /** The restore of one version. Its dry run, and that of a folder, answer as an undo does. */
   "restore": { name: string } & Maybe<{ copies: number; otherPasswords: number }>;
-  "share": Replies["link"] & Maybe<{ label: string; hidesPlaces: true } & SharedPlace>;
+  "share": Replies["link"] & Maybe<{ label: string; hidesPlaces: true } & SharedPath>;
   "shares.json": Sharing;
   "status.json": OwnStatus;
   "taken.json": DatePage;
@@ -168,19 +168,19 @@ export type Lock = Record<"name" | "owner" | "until", string> & Record<"isShared
 /** With `hasOwnOrigin`, it is shown at the host name with a dot at its end. */
 export type Preview = Dated<ListedPreview, "made" | "until"> & { readonly hasOwnOrigin?: true };
 
-/** A key without what its password is made from, with the place that it opens now. */
+/** A key without what its password is made from, with the path that it opens now. */
 export type Share = Omit<AccessKey, "nonce" | "met" | "until"> & {
   readonly until: number | undefined;
   readonly made: number;
   /** The name of the computer that has made it, or else an IP address. */
   readonly madeBy: string | undefined;
-  /** When a link has lost its place, and when the owner has given it that place. */
+  /** When a link has lost its path, and when the owner has given it that path. */
   readonly lost?: number;
   readonly given?: number;
 };
 
 /** The facts about a file, or a folder: with a slash at its end, or empty for all files. */
-export interface SharedPlace {
+export interface SharedPath {
   /** Whether nobody can read it without a link or a login. */
   readonly isPrivate: boolean;
   /** In `shares.json`, if it is not private: whether visitors need a password from a `_headers`. */
@@ -199,7 +199,7 @@ export type Sharing = Maybe<
   Record<"shares" | "ended" | "expired", readonly Share[]> & {
     removed: readonly { name: string; at: number }[];
     readers: readonly ReaderChange[];
-    place: SharedPlace;
+    place: SharedPath;
     bytes: number;
   }
 >;

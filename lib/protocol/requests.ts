@@ -15,7 +15,7 @@ import { fileAnswers, fileRequests, packAnswers } from "./wire/file_messages.ts"
 import { historyAnswers, historyRequests } from "./wire/history_messages.ts";
 import { judgeAnswers, judgeRequests } from "./wire/judge_messages.ts";
 import { listAnswers, listRequests } from "./wire/list_messages.ts";
-import { pieceAnswers, pieceRequests } from "./wire/piece_messages.ts";
+import { chunkAnswers, chunkRequests } from "./wire/chunk_messages.ts";
 import { statusAnswers, statusRequests } from "./wire/status_messages.ts";
 
 export type * from "../ring/answer.ts";
@@ -38,7 +38,7 @@ export type * from "./wire/health_messages.ts";
 export type * from "./wire/history_messages.ts";
 export type * from "./wire/judge_messages.ts";
 export type * from "./wire/list_messages.ts";
-export type * from "./wire/piece_messages.ts";
+export type * from "./wire/chunk_messages.ts";
 export type * from "./wire/status_messages.ts";
 
 /** The readers of all requests, by their types. */
@@ -49,7 +49,7 @@ export const requestReaders = {
   ...controlRequests,
   ...historyRequests,
   ...trashRequests,
-  ...pieceRequests,
+  ...chunkRequests,
   ...judgeRequests,
   ...deployRequests,
   ...computerRequests,
@@ -62,7 +62,7 @@ const otherAnswers = {
   ...controlAnswers,
   ...historyAnswers,
   ...trashAnswers,
-  ...pieceAnswers,
+  ...chunkAnswers,
   ...judgeAnswers,
   ...deployAnswers,
   ...computerAnswers,

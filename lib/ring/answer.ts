@@ -45,7 +45,7 @@ export interface FileAnswer extends Coded {
   readonly copies?: number;
   /** In the answer to a change of the site: the servers for visitors that could not store it, if there are any. */
   readonly unstoredAt?: readonly MemberId[];
-  /** For a write that ends an access: the servers that have not stored it, and that its readers can use. */
+  /** For a write that revokes access: the servers that have not stored it, and that its readers can use. */
   readonly unreached?: readonly UnreachedServer[];
   /** In the answer to an upload to the staging area: whether the ring has no file of this name yet. */
   readonly isNew?: boolean;

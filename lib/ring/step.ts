@@ -116,8 +116,8 @@ export interface ListCheck {
   readonly records?: readonly FileRecord[];
 }
 
-/** The records in some places whose names come after one. */
-export interface PlaceRange extends Pick<Within, "places"> {
+/** The records in some paths whose names come after one. */
+export interface PathRange extends Pick<Within, "places"> {
   readonly after: string;
 }
 
@@ -136,7 +136,7 @@ export type Input =
   | { readonly type: "start" }
   /**
    * The files, and the folders with a slash at their end, to pull before all others (`repair/first_files.ts`).
-   * `closing` has the beginnings of the names of those that end an access when they are written. `isNew` says that this
+   * `closing` has the beginnings of the names of those that revoke access when they are written. `isNew` says that this
    * server has never had them. Without this input, a host gets no `cancel`, and no `digest` with a range.
    */
   | {
@@ -257,7 +257,7 @@ export type Effect =
     readonly refused?: FileRecord;
   }
   /** Compute the digests of all buckets, and of the next pages in `range`; answered by `digested`. */
-  | { readonly type: "digest"; readonly token: Token; readonly range?: PlaceRange }
+  | { readonly type: "digest"; readonly token: Token; readonly range?: PathRange }
   /**
    * Read the records of the buckets whose digests differ from these, tombstones included, in the order of (bucket,
    * name), beginning after a name; answered by `compared`.

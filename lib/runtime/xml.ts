@@ -260,8 +260,8 @@ function resolve(prefix: string, { declared, outer }: Scope): string {
 /** The references and line ends in a text. */
 const inText = /&[^&;]*;?|\r\n?/g;
 
-/** How many pieces of a text are joined at a time. */
-const piecesMax = 1024;
+/** How many chunks of a text are joined at a time. */
+const chunksMax = 1024;
 
 /**
  * Replaces each match of `special`: a reference by its character, and anything else by `whitespace`. For millions of
@@ -273,7 +273,7 @@ function decode(text: string, special: RegExp, whitespace: string): string {
   special.lastIndex = 0;
   for (let found; (found = special.exec(text)) !== null; at = special.lastIndex) {
     pieces.push(text.slice(at, found.index), found[0][0] === "&" ? characterOf(found[0]) : whitespace);
-    if (pieces.length >= piecesMax) decoded += pieces.splice(0).join("");
+    if (pieces.length >= chunksMax) decoded += pieces.splice(0).join("");
   }
   return at === 0 ? text : decoded + pieces.join("") + text.slice(at);
 }

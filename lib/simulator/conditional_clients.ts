@@ -182,7 +182,7 @@ const lockersMax = 4;
 const lockMs = 6_000;
 const waitMsMax = 300;
 
-/** The lock, and the two places of the file that is moved. They count as contested files. */
+/** The lock, and the two paths of the file that is moved. They count as contested files. */
 const lockItems = { lock: "contest-lock", from: "contest-a/file", to: "contest-b/file" };
 
 /** Whether a file belongs to the locked ones. */
@@ -251,7 +251,7 @@ class Locker {
         const isPromised = atFrom.isPromised && atTo.isPromised;
         this.#world.checks.locks.find({ isThere: a.status === 200 || b.status === 200, isPromised });
         if (a.status === 200 && b.status === 200) {
-          // The older file is at the old place, even if another client was interrupted while it moved the file.
+          // The older file is at the old path, even if another client was interrupted while it moved the file.
           const isFromOlder = (a.stamp ?? "") < (b.stamp ?? "");
           return isFromOlder ? this.#remove(from, a, held) : this.#remove(to, b, held);
         }

@@ -101,7 +101,7 @@ export function planDeploys(
   const random = world.random.fork("deploys");
   const { from, until, pauseMin, pauseMax } = eventsMs;
   const site = hasPrivateFiles && random.chance(0.5) ? [] : Object.keys(siteFiles);
-  if (site.length > 0) world.firstPlaces = world.sitePlaces = ["www/", ...site];
+  if (site.length > 0) world.firstPaths = world.sitePaths = ["www/", ...site];
   if (hasPrivateFiles) world.privateNames = [...Object.keys(albumFiles), ...notes];
   const [deploy, fault, ...faults] = events;
   const drawn: readonly [Event, ...Event[]] = !hasPrivateFiles

@@ -19,7 +19,7 @@ import type { PackedFile } from "../ring/pack.ts";
 import { type DueEntry, mergeDue } from "../ring/repair/due_set.ts";
 import type { SavedPrivateDue } from "../ring/repair/private_due.ts";
 import { type Stamp, stampZero } from "../ring/stamp.ts";
-import type { PlaceRange, RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../ring/step.ts";
+import type { PathRange, RecordWrite, SavedRing, StoredRing, WriteOutcome } from "../ring/step.ts";
 import { BodyCleaner } from "../storage/body.ts";
 import { type ComparedStore, comparePage, pageDigests } from "../storage/compared_pages.ts";
 import { MemoryRecords } from "../storage/memory/memory_records.ts";
@@ -171,7 +171,7 @@ export class Disk {
     return comparePage(listed, { ...range, limit });
   }
 
-  pageDigests(range: PlaceRange, listed = this.compared): readonly string[] {
+  pageDigests(range: PathRange, listed = this.compared): readonly string[] {
     return pageDigests(listed, { ...range, limit: pageMax });
   }
 

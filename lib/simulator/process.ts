@@ -199,7 +199,7 @@ export class Process implements Endpoint {
 
   /** Whether it runs, and answers for the first files without a search. */
   get hasFirstFiles(): boolean {
-    return this.#knowsNewest(this.#options.world.firstPlaces[0] ?? "");
+    return this.#knowsNewest(this.#options.world.firstPaths[0] ?? "");
   }
 
   /** Whether it runs, and answers for a file without a search. */
@@ -258,7 +258,7 @@ export class Process implements Endpoint {
 
   /** Names the first files to the core, if the world has some. */
   chooseFirstFiles(): void {
-    const { firstPlaces: places } = this.#options.world;
+    const { firstPaths: places } = this.#options.world;
     if (places.length > 0) this.#enqueue({ type: "first", places, isNew: this.remembered.length === 0 });
   }
 
@@ -435,7 +435,7 @@ export class Process implements Endpoint {
     if ("token" in input && input.type !== "moving") this.#bounds.countAnswer();
     world.checks.onInput(server, input);
     this.#log(() => `< ${world.trace.input(input)}`);
-    const before = world.firstPlaces.length > 0 && { hasFirstFiles: this.hasFirstFiles, members: this.members };
+    const before = world.firstPaths.length > 0 && { hasFirstFiles: this.hasFirstFiles, members: this.members };
     const effects = sealed(this.#guard(() => this.#core.step(input, clock.now(world.now))));
     this.#bounds.countEffects(effects);
     for (const effect of effects) {

@@ -16,8 +16,8 @@ const tight = { timesMax: 3, from: 6_000, msMax: 25_000, siteFitsChance: 0.75 };
 export function planSite(world: World, { until }: { readonly until: number }): void {
   const random = world.random.fork("site");
   const names = [...world.items, ...listedItems];
-  world.firstPlaces = world.sitePlaces = ["www/", ...names.filter(() => random.chance(firstChance))];
-  const later = random.pick(names.filter((name) => !world.firstPlaces.includes(name)));
+  world.firstPaths = world.sitePaths = ["www/", ...names.filter(() => random.chance(firstChance))];
+  const later = random.pick(names.filter((name) => !world.firstPaths.includes(name)));
   if (later !== undefined) world.schedule(random.integer(until), () => publish(world, later));
   // Seeds with slow links check that no byte is sent twice.
   for (let times = world.quality.hasLinks ? 0 : random.between(0, tight.timesMax); times > 0; times--) {
@@ -27,7 +27,7 @@ export function planSite(world: World, { until }: { readonly until: number }): v
 
 function publish(world: World, name: string): void {
   world.trace.line(world.now, "!", `"${name}" is published`);
-  world.firstPlaces = [...world.firstPlaces, name];
+  world.firstPaths = [...world.firstPaths, name];
   for (const { process } of world.servers) process?.chooseFirstFiles();
 }
 
@@ -41,7 +41,7 @@ function refusePrivateFiles(world: World, random: Random): void {
   disk.isFull = true;
   // Staged files always fit, so that a change is sent, and fails only then.
   const hasSpaceForSite = random.chance(tight.siteFitsChance);
-  disk.stillFits = (name) => isStaged(name) || (hasSpaceForSite && world.firstPlaces.includes(name));
+  disk.stillFits = (name) => isStaged(name) || (hasSpaceForSite && world.firstPaths.includes(name));
   world.schedule(random.integer(tight.msMax), () => {
     if (disk.isFull) world.disturb({ stalls: true });
     disk.isFull = false;

@@ -53,10 +53,10 @@ export class World {
   readonly items: readonly string[];
   readonly createCore: (options: NodeOptions) => Core;
   readonly hasHomes: boolean;
-  /** The places of the first files; none if the ring has no site. */
-  firstPlaces: readonly string[] = [];
+  /** The paths of the first files; none if the ring has no site. */
+  firstPaths: readonly string[] = [];
   /** Those of them that were published from the start. */
-  sitePlaces: readonly string[] = [];
+  sitePaths: readonly string[] = [];
   /** The names of the private files that `checks/named_lacks.ts` watches. */
   privateNames: readonly string[] = [];
   /** Present if a fetch may wait, as behind other bodies on a thin line: for how many milliseconds. */

@@ -8,7 +8,7 @@ import type { ReachingKey } from "../protocol/requests.ts";
 /** The most sentences about one write, besides the one that counts the other links. */
 const sentencesMax = 5;
 
-/** The result of a write for one link, which was at the place `from`. */
+/** The result of a write for one link, which was at the path `from`. */
 export type LinkChange =
   | { readonly type: "opens"; readonly from: string; readonly to: string }
   | { readonly type: "ended"; readonly from: string; readonly isMoved: boolean };
@@ -16,7 +16,7 @@ export type LinkChange =
 /** The end of a sentence about further links or keys. The web UI does not show it. */
 const listHint = ": `ring key list` shows all";
 
-/** One sentence for the links of each place, without a full stop. Ends come first. */
+/** One sentence for the links of each path, without a full stop. Ends come first. */
 export function describeLinkChanges(changes: readonly LinkChange[], { isForPage = false } = {}): readonly string[] {
   const sorted = changes.toSorted((a, b) => a.type.localeCompare(b.type));
   const groups = [...Map.groupBy(sorted, (change) => JSON.stringify(change)).values()];
@@ -39,7 +39,7 @@ function describe(change: LinkChange, count: number): string {
   return `${subject} no longer work${s}${reason}`;
 }
 
-/** One sentence for each key that has a place in these moved folders, without a full stop. */
+/** One sentence for each key that has a path in these moved folders, without a full stop. */
 export function describeLeftKeys(
   keys: readonly ReachingKey[],
   moved: ReadonlySet<string>,

@@ -2,14 +2,14 @@
  * Finds the page of records with which a server answers a COMPARE (`lib/ring/repair/pull.ts`).
  *
  * All records are compared by the digests of their buckets, which a store keeps up to date. Buckets are chosen by the
- * hash of a name, so each has files of every folder. The records in some places, such as the site, are therefore
- * compared in the order of their names, by a digest for each page. That reads no record outside these places.
+ * hash of a name, so each has files of every folder. The records in some paths, such as the site, are therefore
+ * compared in the order of their names, by a digest for each page. That reads no record outside these paths.
  */
 import { hash } from "node:crypto";
 import type { EffectOf, ResultOf } from "../ring/effects.ts";
 import { type FileRecord, pageOf } from "../ring/file_record.ts";
 import { pageDigestsMax } from "../ring/message.ts";
-import type { PlaceRange } from "../ring/step.ts";
+import type { PathRange } from "../ring/step.ts";
 import type { Store } from "./store.ts";
 import { compareName } from "./store_rules.ts";
 
@@ -17,7 +17,7 @@ import { compareName } from "./store_rules.ts";
 export type ComparedStore = Pick<Store, "look" | "scan" | "digests" | "compare">;
 
 /** `limit` is the number of records in a page. */
-type PagedRange = PlaceRange & { readonly limit: number };
+type PagedRange = PathRange & { readonly limit: number };
 
 /** The next page of the records in which a store may differ from another one. */
 export function comparePage(
@@ -37,7 +37,7 @@ export function comparePage(
   return { records: [], next };
 }
 
-/** The digests of the next pages in some places: at least one. */
+/** The digests of the next pages in some paths: at least one. */
 export function pageDigests(store: ComparedStore, range: PagedRange): readonly string[] {
   const digests: string[] = [];
   for (let after: string | undefined = range.after; after !== undefined && digests.length < pageDigestsMax;) {

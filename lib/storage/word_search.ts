@@ -1,9 +1,10 @@
 /**
  * The search by words. A name matches if its path has every word of the query.
  *
- * A word may be any piece of the path, as Chinese has no spaces. It may span separators only from the start of a word:
- * "email" finds `e-mail`, but "2012" does not find `2020-12`. A date such as "2025-02-20" is one word, as its parts
- * would find the whole year. A `#` or a dot before a word has to be in the name, too: ".doc" does not find `Documents`.
+ * A word may be any substring of the path, as Chinese has no spaces. It may span separators only from the start of a
+ * word: "email" finds `e-mail`, but "2012" does not find `2020-12`. A date such as "2025-02-20" is one word, as its
+ * parts would find the whole year. A `#` or a dot before a word has to be in the name, too: ".doc" does not find
+ * `Documents`.
  *
  * Each word becomes a regular expression with all forms of its letters. That is several times as fast as removing the
  * case and the accents from every name.
@@ -47,7 +48,7 @@ interface Alphabet {
 let alphabet: Alphabet | undefined;
 
 /**
- * The filter for a query. A query without any word, such as `+`, has to be a piece of the name.
+ * The filter for a query. A query without any word, such as `+`, has to be a substring of the name.
  *
  * @param prefix of all names. If its folder has every word, one of them has to be below that folder, too
  */

@@ -16,7 +16,7 @@ export interface SyncSides {
   readonly prefix?: string;
   /** The files of the folder, under their names in the ring. */
   readonly files: readonly LocalFile[];
-  /** The files of the ring in the same place. */
+  /** The files of the ring at the same path. */
   readonly records: readonly NamedRecord[];
   /** Whether a local file is equal to the file in the ring. */
   readonly isSame: (file: LocalFile, record: NamedRecord) => boolean;

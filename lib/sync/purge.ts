@@ -39,7 +39,7 @@ export async function listPurged(client: RingClient, folder: string): Promise<Pu
   throw new RingError("notFound", text);
 }
 
-/** The sizes of the files that previews have uploaded to a place, by their names. */
+/** The sizes of the files that previews have uploaded to a path, by their names. */
 async function listPreviewed(client: RingClient, place: string): Promise<ReadonlyMap<string, number>> {
   const [normal, sizes] = [toName(place), new Map<string, number>()];
   for (const { id, folder } of await client.previews()) {

@@ -4,7 +4,7 @@
  * 1. It requests several files ahead over one connection, so that a distant server does not cost a round trip for each.
  * 2. It writes each file under a temporary name. The caller renames the complete file.
  * 3. If the connection ends, it connects again, perhaps to another server, and goes on with the same file.
- * 4. Of a large file, it gets only the pieces that this machine lacks (`receive_pieces.ts`).
+ * 4. Of a large file, it gets only the chunks that this machine lacks (`receive_chunks.ts`).
  *
  * `receiveSmall` is a shortcut for many small files, with few requests. `receive` gets the rest, and reports errors.
  */
@@ -12,13 +12,13 @@ import { existsSync } from "node:fs";
 import type { Download, GetOptions, RingClient } from "../client/client.ts";
 import type { Remote } from "../client/remote.ts";
 import { RingError } from "../client/ring_error.ts";
-import { PatchError } from "../protocol/pieces.ts";
+import { PatchError } from "../protocol/chunks.ts";
 import { inlineBytesMax, packedBytesMax, packedFilesMax } from "../ring/file_record.ts";
 import { writeAllSync } from "../runtime/write_all.ts";
 import { createPart } from "./folder/owner_only.ts";
 import { type CreateFile, removePart, writePart } from "./folder/part_files.ts";
 import { removeIfExists } from "./folder/write_file.ts";
-import { type Bases, contentOf, prepareBases } from "./receive_pieces.ts";
+import { type Bases, contentOf, prepareBases } from "./receive_chunks.ts";
 import { counted, noProgress, type Progress } from "./report.ts";
 import { bytesOf } from "./ring_files.ts";
 
@@ -58,7 +58,7 @@ export interface ReceiveOptions<File> {
   readonly temporaryPath: (file: File) => string | Promise<string>;
   /** The function that creates the temporary file with its permissions. It is called after `temporaryPath`. */
   readonly creatorOf?: (file: File) => CreateFile;
-  /** The local files that may have pieces of a file; `undefined` if it is known to be small. */
+  /** The local files that may have chunks of a file; `undefined` if it is known to be small. */
   readonly basesOf?: (file: File) => Bases | undefined;
   readonly progress?: Progress;
   /** Whether large files are on the disk before they are passed on. A power failure may still damage a small one. */
@@ -181,7 +181,7 @@ export function* pipelined<File>(
   yield* requested;
 }
 
-/** Joins chunks to pieces of `writtenBytes`. All pieces use the same buffer. */
+/** Joins chunks into blocks of `writtenBytes`. All blocks use the same buffer. */
 async function* joined(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
   const buffer = new Uint8Array(writtenBytes);
   let filled = 0;

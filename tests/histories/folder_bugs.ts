@@ -41,7 +41,7 @@ export const folderBugs: readonly PlantedBug[] = [
   {
     name: "the link of an empty album does not follow an undo",
     rule: "folderLinks",
-    file: "lib/server/access/link_ends.ts",
+    file: "lib/server/access/link_targets.ts",
     find: "if (versions.length === 0) return undefined;",
     replace: "",
   },

@@ -13,7 +13,7 @@ import { privacyOf } from "../../lib/protocol/internal_files/privacy.ts";
 import type { Privacy, StatusAnswer } from "../../lib/protocol/requests.ts";
 import { signatureDate, signContent } from "../../lib/runtime/aws_signature.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
-import { standInsOf } from "../../lib/protocol/wire/stand_ins.ts";
+import { proxiesOf } from "../../lib/protocol/wire/proxies.ts";
 import { isLive } from "../../lib/ring/membership/member.ts";
 import type { RunningServer, ServerOptions } from "../../lib/server/options.ts";
 import { startServer } from "../../lib/server/server.ts";
@@ -458,7 +458,7 @@ export class Ring implements AsyncDisposable {
     try {
       await waitUntil(`${server.name} is full`, async () => {
         const status = await server.ask(server.owner, (client) => client.status());
-        return status !== undefined && standInsOf(status).length === this.live.length;
+        return status !== undefined && proxiesOf(status).length === this.live.length;
       });
       return await act(server);
     } finally {

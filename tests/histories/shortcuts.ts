@@ -49,12 +49,12 @@ export const shortcuts: readonly Mutant[] = [
   },
   {
     name: "a file of 70 kB travels in pieces, and has several pages of them",
-    file: "lib/protocol/pieces.ts",
-    find: "piecedBytesMin = 4 * 1024 * 1024",
-    replace: "piecedBytesMin = 65 * 1024",
+    file: "lib/protocol/chunks.ts",
+    find: "chunkedBytesMin = 4 * 1024 * 1024",
+    replace: "chunkedBytesMin = 65 * 1024",
     also: [
-      { find: "pieceBytesMin = 64 * 1024", replace: "pieceBytesMin = 1024" },
-      { find: "pieceBytesMax = 512 * 1024", replace: "pieceBytesMax = 8 * 1024" },
+      { find: "chunkBytesMin = 64 * 1024", replace: "chunkBytesMin = 1024" },
+      { find: "chunkBytesMax = 512 * 1024", replace: "chunkBytesMax = 8 * 1024" },
       { find: "endBits = 16", replace: "endBits = 10" },
       { find: "pageBytes = 32 * 1024 * 1024", replace: "pageBytes = 48 * 1024" },
     ],

@@ -23,7 +23,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
   "ring/replication/writes.ts": { writesMax: 2 },
   "server/repair/missed_versions.ts": { fetchesMax: 2, batchVersionsMax: 2 },
   "server/peers/page_bodies.ts": { pageBodyBytesMax: 100 },
-  "server/peers/bodies/piece_lists.ts": { pagesMax: 1, basesMax: 1 },
+  "server/peers/bodies/chunk_lists.ts": { pagesMax: 1, basesMax: 1 },
   "server/repair/lost_bodies.ts": { repairNamesMax: 2 },
   "server/repair/scrub.ts": { stepRecordsMax: 2 },
 
@@ -96,7 +96,7 @@ export const smallBounds: Readonly<Record<string, Constants>> = {
 
   // The commands
   "features/backup/cli/restore_backup.ts": { ownAtOnce: 2 },
-  "sync/access/readers_report.ts": { placesMax: 2, othersPerPlace: 1 },
+  "sync/access/readers_report.ts": { pathsMax: 2, othersPerPath: 1 },
   "sync/folder/backup_list.ts": { linesAtOnce: 2 },
   "sync/folder/disk_syncs.ts": { syncsAtOnce: 2 },
   "sync/deploy/deploy_list.ts": { listedFilesMin: 2 },

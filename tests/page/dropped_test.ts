@@ -3,7 +3,7 @@
 import { assertEquals } from "@std/assert";
 import { isSiteRoot, placeFiles, readDrop } from "../../lib/page/uploads/dropped.ts";
 import { chooseFiles } from "../../lib/page/uploads/left_out.ts";
-import type { PlaceAudience } from "../../lib/protocol/audiences.ts";
+import type { PathAudience } from "../../lib/protocol/audiences.ts";
 import type { OwnStatus } from "../../lib/protocol/http_replies.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 
@@ -15,7 +15,7 @@ const project = ["a.txt", ".env", ".git/config", ".git/HEAD", "a/.DS_Store", ".w
 
 /** The places that are left out when `project/` is added to `to/`. */
 async function leftOutOf(
-  audiences: readonly PlaceAudience[],
+  audiences: readonly PathAudience[],
   files = filesOf(...project.map((one) => `project/${one}`)),
 ) {
   const { wanted, leftOut } = await chooseFiles(placeFiles(files, "to/"), { audiences, obeysPasswords: () => true });

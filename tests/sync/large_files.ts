@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { dirname } from "node:path";
 import { RingClient } from "../../lib/client/client.ts";
-import { piecedBytesMin } from "../../lib/protocol/pieces.ts";
+import { chunkedBytesMin } from "../../lib/protocol/chunks.ts";
 import { Secret } from "../../lib/protocol/wire/secret.ts";
 import { bytesOf } from "../../lib/sync/ring_files.ts";
 import { Owner } from "../cli/owner.ts";
@@ -14,7 +14,7 @@ import { TempDirectory } from "../support/temp_directory.ts";
 import { Line } from "./line.ts";
 
 /** A file that is just large enough to travel in pieces. */
-export const large = sampleBytes(piecedBytesMin + 1000);
+export const large = sampleBytes(chunkedBytesMin + 1000);
 
 /** The same with one more byte in its middle. */
 export const edited = new Uint8Array(

@@ -20,9 +20,9 @@ import { computerIn } from "../../protocol/wire/secret.ts";
 import { isHidden, isLoopback } from "../../ring/address.ts";
 import { type FileRecord, modifiedAt } from "../../ring/file_record.ts";
 import { sizeText } from "../../runtime/counts.ts";
-import { findMeantAmong, sampleNames } from "../../sync/access/meant_place.ts";
+import { findMeantAmong, sampleNames } from "../../sync/access/meant_path.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { findPublic } from "../../sync/public_places.ts";
+import { findPublic } from "../../sync/public_paths.ts";
 import { findRecord, hasFiles, readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
@@ -68,7 +68,7 @@ const folderFlags: readonly Flag[] = [
 ];
 
 /** The reason in the list why a link does not work. */
-const lostPlace = "ended: renamed or deleted";
+const lostPath = "ended: renamed or deleted";
 
 /** The words that can follow `ring key`. */
 const words = [
@@ -241,7 +241,7 @@ async function listKeys(client: RingClient, context: CommandContext): Promise<Js
   }), { concurrency: keysAtOnce });
   for (const { name, made, rights } of keys) context.print([dateText(made), name, ...rights].join("  "));
   if (records.length === 0) context.remark("There are no keys; `ring key add` creates one");
-  if (keys.some(({ rights }) => rights.includes(lostPlace))) {
+  if (keys.some(({ rights }) => rights.includes(lostPath))) {
     context.remark(
       "A share link stops working when its folder is renamed or deleted. " +
         "To give it another folder, open that folder in the web UI, and click Share",
@@ -261,7 +261,7 @@ async function describeRights(client: RingClient, record: FileRecord): Promise<r
     ...(until === Infinity ? [] : [`until ${dateText(new Date(until))}`]),
     ...(key.label === undefined ? [] : [`for ${quoteText(key.label)}`]),
   ];
-  if (hasLostPlace) rights.push(lostPlace);
+  if (hasLostPlace) rights.push(lostPath);
   return rights;
 }
 

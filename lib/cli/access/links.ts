@@ -3,18 +3,18 @@ import type { RingClient } from "../../client/client.ts";
 import { RingError, unlessFailed } from "../../client/ring_error.ts";
 import {
   type AccessKey,
-  atPlace,
+  atPath,
   createKey,
   decodeKey,
   decodeLinkTime,
   encodeKey,
+  gpsFieldsOfLink,
   gpsRemovalOf,
   keyFileOf,
   linkDaysMax,
   linkTimeOf,
   passwordOf,
-  placeOfLink,
-  placesOfLink,
+  pathOfLink,
 } from "../../protocol/internal_files/access_key.ts";
 import {
   decodeLinkNote,
@@ -40,8 +40,8 @@ import { stampLast } from "../../ring/stamp.ts";
 import { numberText } from "../../runtime/counts.ts";
 import { groupBy } from "../../runtime/group_by.ts";
 import { LocalError } from "../../sync/local_error.ts";
-import { areInBucket } from "../../sync/places.ts";
-import { findPublic } from "../../sync/public_places.ts";
+import { areInBucket } from "../../sync/ring_paths.ts";
+import { findPublic } from "../../sync/public_paths.ts";
 import { findRecord, readText, unlessMissing } from "../../sync/ring_files.ts";
 import { claimFolder } from "../../sync/send/marked_folders.ts";
 import type { CommandContext, JsonFields } from "../context.ts";
@@ -83,7 +83,7 @@ export function linkIn(given: GivenFlags, key: NewKey): NewKey {
     read: !isWriter && key.read.length > 0 ? [folder] : [],
     ...(!isWriter && add.length > 0 && { add }),
     ...(days !== undefined && { until: Date.now() + days * 86_400_000 }),
-    ...placesOfLink(key, places),
+    ...gpsFieldsOfLink(key, places),
   };
 }
 
@@ -100,7 +100,7 @@ export async function storeKey(
   return passwordOf(secret, key);
 }
 
-/** Reads a key with the place and the end that it has now. There is no `key` if a later release has made it. */
+/** Reads a key with the path and the expiry that it has now. There is no `key` if a later release has made it. */
 export async function readKeyNow(
   client: RingClient,
   record: FileRecord,
@@ -108,7 +108,7 @@ export async function readKeyNow(
   const name = record.name.slice(internalNames.keys.length);
   const stored = decodeKey(name, await readText(client, record.name), record);
   const note = stored?.isLink ? await readLastNote(client, { name, stamp: record.stamp }) : undefined;
-  const key = stored && atPlace(stored, note?.place);
+  const key = stored && atPath(stored, note?.place);
   const { until: first = Infinity } = key ?? {};
   const until = first < Infinity && await findRecord(client, linkTimeOf(name)) !== undefined
     ? decodeLinkTime(await readText(client, linkTimeOf(name)), record.stamp) ?? first
@@ -122,7 +122,7 @@ export async function addLink(
   context: CommandContext,
   { link, secret }: { readonly link: NewKey; readonly secret: Secret },
 ): Promise<JsonFields> {
-  const [{ name }, folder, status] = [link, placeOfLink(link), await client.status()];
+  const [{ name }, folder, status] = [link, pathOfLink(link), await client.status()];
   const web = status.outerPage ?? pageAddress(status);
   if (web === undefined) {
     throw new LocalError(
@@ -200,7 +200,7 @@ export function describePublic(folder: string, { site, kind }: Privacy & { reado
   return `/${folder} is public: everybody who can reach a server can read it without this ${kind}. ${remedy}`;
 }
 
-/** The note for the place that a link has reached last. It names that `place` if the link has moved. */
+/** The note for the path that a link has reached last. It names that `place` if the link has moved. */
 async function readLastNote(
   client: RingClient,
   { name, stamp }: Pick<FileRecord, "name" | "stamp">,

@@ -1,9 +1,9 @@
-/** `ring deploys`: lists the deploys and previews that `ring publish` can make live, and ends previews. */
+/** `ring deploys`: lists the deploys and previews that `ring publish` can make live, and revokes previews. */
 import { RingError } from "../../client/ring_error.ts";
 import { previewId } from "../../protocol/records/deploy_names.ts";
 import { quoteText } from "../../protocol/records/name.ts";
 import type { ListedDeploy, ListedPreview, StatusAnswer } from "../../protocol/requests.ts";
-import { urlOf } from "../../sync/places.ts";
+import { urlOf } from "../../sync/ring_paths.ts";
 import { dateText } from "../../sync/words.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Outcome } from "../context.ts";
@@ -65,7 +65,7 @@ async function listDeploys(context: CommandContext, prefix: string): Promise<Out
   return { json: { deploys, previews } };
 }
 
-/** Ends the previews that the argument names, each with the earlier ones of its name. */
+/** Revokes the previews that the argument names, each with the earlier ones of its name. */
 async function endPreviews(context: CommandContext, given: GivenFlags): Promise<Outcome> {
   const [{ text }, prefix] = [given.argument, readRingFolder(given.value("to"))];
   context.beginCommand("deploys end", { type: "other" });

@@ -10,7 +10,7 @@ import { foldersAbove, isFolderName, isWithin, pathBelow, quoteText, toName } fr
 import type { Privacy, StatusAnswer } from "../../protocol/requests.ts";
 import { type FileRecord, modifiedAt, writtenAt } from "../../ring/file_record.ts";
 import { countText, numberText, sizeText } from "../../runtime/counts.ts";
-import { isProtected } from "../../sync/public_places.ts";
+import { isProtected } from "../../sync/public_paths.ts";
 import { findRecord, readText, unlessMissing } from "../../sync/ring_files.ts";
 import { dateText } from "../../sync/words.ts";
 import { withWhereabouts } from "../history/trash/whereabouts.ts";
@@ -106,7 +106,7 @@ function listFiles(
   });
 }
 
-/** Says that a list of these places may lack files. Returns the field for `--json`. */
+/** Says that a list of these paths may lack files. Returns the field for `--json`. */
 export function warnIfPartial(context: CommandContext, status: StatusAnswer, places: readonly string[]): JsonFields {
   if (!places.some((place) => mayLack(status, place))) return {};
   context.warn(`This may be incomplete: ${partialText}`);
@@ -220,7 +220,7 @@ export async function expandNames(client: RingClient, names: readonly string[], 
       files.push({ name: record.name, path: pathBelow(record.name, prefix), record });
       assertFewEnough(files.length);
       if (isInPrivatePart(privacy, record.name)) {
-        found?.add(privatePlaceOf(record.name, { privacy, prefix }));
+        found?.add(privatePathOf(record.name, { privacy, prefix }));
       }
     }
     for (const place of found ?? []) places?.add(pathBelow(place, prefix));
@@ -247,8 +247,8 @@ export function isInPrivatePart(privacy: Privacy, name: string): boolean {
   return !isPublished(privacy, name) && !isPublishedAlone(privacy, name);
 }
 
-/** The outermost place at or below `prefix` that has such a file, and nothing that is published. */
-function privatePlaceOf(
+/** The outermost path at or below `prefix` that has such a file, and nothing that is published. */
+function privatePathOf(
   name: string,
   { privacy: { published = [] }, prefix }: { readonly privacy: Privacy; readonly prefix: string },
 ): string {

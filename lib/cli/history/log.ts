@@ -58,7 +58,7 @@ const foldedMax = 10_000;
 
 /** Lists commands, the newest first. */
 async function showLog(context: CommandContext, limit: number): Promise<Outcome> {
-  await context.useStandIn();
+  await context.useProxy();
   return await context.askPast(async (client) => {
     const { commands, folded } = context.json
       ? { commands: await Array.fromAsync(client.log({ limit })), folded: new Map() }
@@ -140,7 +140,7 @@ function commandJson({ from, until, kind: _, ...command }: LoggedCommand): Recor
 /** Lists the versions of a file, the newest first, with deletions and those under earlier names. */
 async function showVersions(context: CommandContext, name: string): Promise<Outcome> {
   // Users ask a new server for versions to see whether it has them, before they switch off the old one.
-  await context.useStandIn({ onlyIfFull: true });
+  await context.useProxy({ onlyIfFull: true });
   return await context.ask(async (client) => {
     const own = await Array.fromAsync(client.versions(name));
     const earlier = own.some(movedFrom) ? await client.earlierVersions(name) : [];

@@ -64,7 +64,7 @@ or a key, change it.
     ...(given.has("older") && { older: true }),
   }),
   async run(context, options) {
-    await context.useStandIn();
+    await context.useProxy();
     if (options.deleted) return await (await import("./trash/purge_deleted.ts")).purgeDeleted(context, options);
     if (options.older) return await (await import("./trash/purge_deleted.ts")).purgeOlder(context, options);
     return await purge(context, options);

@@ -62,7 +62,7 @@ After a later deploy, use \`ring publish ID\`. A key can undo its own deploy by 
   flags: [dryRunFlag, yesFlag],
   read: (given) => ({ id: readCommandId(given), ...readCaution(given) }),
   async run(context, options) {
-    await context.useStandIn();
+    await context.useProxy();
     return await compareAndChange(context, () => undo(context, options));
   },
 };
@@ -101,7 +101,7 @@ overwrites a newer file with --from. A script needs --yes then. \`ring undo\` re
   async run(context, options) {
     if ("since" in options) return await (await import("./trash/restore_deleted.ts")).restoreDeleted(context, options);
     if ("at" in options) {
-      await context.useStandIn();
+      await context.useProxy();
       return await restoreBesideMirrors(context, { ...options, restore: () => restoreFiles(context, options) });
     }
     if (options.onlyLost) {

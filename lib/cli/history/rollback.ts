@@ -16,7 +16,7 @@ export async function rollBack(
   context: CommandContext,
   { id, yes, dryRun }: Caution & { id: string },
 ): Promise<Outcome> {
-  await context.useStandIn();
+  await context.useProxy();
   const status = await context.status();
   context.beginCommand(`publish ${id}`, { type: "deploy" });
   const plan = await context.askPast((client) => client.rollBack(id, { dryRun: true }));

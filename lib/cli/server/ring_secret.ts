@@ -58,7 +58,7 @@ export type RingSecret =
   & { readonly chosen: Secret | undefined }
   /** Present if the server has data, and is told to join a ring. */
   & { readonly joining?: Joining }
-  /** Present if the server has data, and its invitation has ended. */
+  /** Present if the server has data, and its invitation has expired. */
   & { readonly isInvitationSpent?: true };
 
 export interface FindOptions {

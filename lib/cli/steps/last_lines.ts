@@ -5,13 +5,13 @@ import type { RingClient } from "../../client/client.ts";
 import { PlanConflictError, RingError } from "../../client/ring_error.ts";
 import { restoreCommandOf } from "../../protocol/advice.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
-import { standInsOf } from "../../protocol/wire/stand_ins.ts";
+import { proxiesOf } from "../../protocol/wire/proxies.ts";
 import { localAddressOf } from "../../ring/address.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { countText, sizeText } from "../../runtime/counts.ts";
 import { largeDeletionBytes } from "../../status/units.ts";
 import { type ReadersQuestion, reportReaders } from "../../sync/access/readers_report.ts";
-import { canUndo, commonName, urlOf } from "../../sync/places.ts";
+import { canUndo, commonName, urlOf } from "../../sync/ring_paths.ts";
 import { dateText, shellWord } from "../../sync/words.ts";
 import type { CommandContext, Outcome } from "../context.ts";
 import { namesText } from "../../protocol/records/name.ts";
@@ -93,8 +93,8 @@ async function showUndo(context: CommandContext, client: RingClient, change: Cha
     context.print(`to undo this, with the ring's secret: ring undo ${commandId}`);
     return true;
   }
-  // A server that lacks files cannot tell what is lost. Its stand-in would do the undo.
-  const lost = standInsOf(status).length > 0 ? [] : await findLost(client, commandId);
+  // A server that lacks files cannot tell what is lost. Its proxy would do the undo.
+  const lost = proxiesOf(status).length > 0 ? [] : await findLost(client, commandId);
   if (lost.length === 0) {
     context.print(`to undo this: ring undo ${commandId}`);
     return true;

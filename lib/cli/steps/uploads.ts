@@ -18,7 +18,7 @@ import type { LocalFiles } from "../../sync/folder/local_files.ts";
 import { findIgnoredLines } from "../../sync/folder/site_rule_files.ts";
 import { sendWhereSpace } from "../../sync/other_server.ts";
 import { judge } from "../../sync/send/judge.ts";
-import { closeFolders, findUnmatched, planPrivate, withPasswords } from "../../sync/send/private_places.ts";
+import { closeFolders, findUnmatched, planPrivate, withPasswords } from "../../sync/send/private_paths.ts";
 import {
   canChange,
   type Changed,
@@ -57,7 +57,7 @@ export class Uploads {
   readonly #context: CommandContext;
   readonly #tally: Tally;
   readonly #isComplete: boolean;
-  /** The local files, and the private places among them. */
+  /** The local files, and the private paths among them. */
   #listed: ListedFiles = { files: [], places: [] };
   readonly #skipped: string[] = [];
   #warnings: readonly string[] = [];
@@ -90,7 +90,7 @@ export class Uploads {
   }
 
   /** The files and folders that a private list names. */
-  get privatePlaces(): readonly string[] {
+  get privatePaths(): readonly string[] {
     return this.#listed.places;
   }
 

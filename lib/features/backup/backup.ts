@@ -127,7 +127,7 @@ async function makeFolder(path: string): Promise<void> {
   for (const parent of parents) if (readableNames(parent).length > 0) await syncPaths(parent);
 }
 
-/** The place of a backup among kept ones. */
+/** The position of a backup among kept ones. */
 interface Series extends Rotation {
   readonly order: number;
   readonly held: string[];

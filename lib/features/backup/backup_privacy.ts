@@ -1,11 +1,11 @@
 /**
  * The privacy of a whole ring (`lib/protocol/internal_files/privacy.ts`) in a backup, and in a restore:
  *
- * - A public ring that gets the whole backup becomes private, with the same published places.
+ * - A public ring that gets the whole backup becomes private, with the same published paths.
  * - A private ring keeps its own privacy: a restore publishes nothing.
  * - Only a ring that has no other files than the backup gets its site folder, and then all of its privacy. A ring that
  *   has a site folder gets that only if it is empty.
- * - A ring with a site folder refuses the whole backup of a ring whose public files had other places.
+ * - A ring with a site folder refuses the whole backup of a ring whose public files had other paths.
  * - A file that was not published becomes private by itself wherever the ring would show it.
  */
 import { recordOfListed } from "../../protocol/change_list.ts";
@@ -36,7 +36,7 @@ export function recordsOfPrivacy(privacy: Privacy): readonly FileRecord[] {
  * The outermost folders, or else files, that contain the hidden ones of these files, and nothing published. Empty for
  * all files.
  */
-export function unpublishedPlaces(
+export function unpublishedPaths(
   privacy: Privacy,
   files: readonly Pick<FileRecord, "name" | "more">[],
 ): ReadonlySet<string> {

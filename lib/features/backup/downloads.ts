@@ -2,7 +2,7 @@
 import type { Remote } from "../../client/remote.ts";
 import { isNotFound, RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
-import { piecedBytesMin } from "../../protocol/pieces.ts";
+import { chunkedBytesMin } from "../../protocol/chunks.ts";
 import { quotePath, quoteText } from "../../protocol/records/name.ts";
 import { sizeText } from "../../runtime/counts.ts";
 import { diskError } from "../../storage/system/disk_error.ts";
@@ -98,7 +98,7 @@ export class Downloads {
     let kept: string | undefined;
     using _ = removeAtInterrupt(() => part, () => kept);
     const basesOf = ({ path, size }: BackedFile) =>
-      size < piecedBytesMin
+      size < chunkedBytesMin
         ? undefined
         : { older: this.#folder.pathOf(path), kept: keptPathIn(this.#folder.path, path) };
     const temporaryPath = (file: BackedFile) => {

@@ -17,7 +17,7 @@ import { folderAbove, isHeadersFile, isInternalFile, isWithin } from "../../prot
 import type { FileRecord } from "../../ring/file_record.ts";
 import { exists } from "../../sync/folder/write_file.ts";
 import { type BackedFile, stampOf } from "../../sync/folder/backup_list.ts";
-import { unpublishedPlaces } from "./backup_privacy.ts";
+import { unpublishedPaths } from "./backup_privacy.ts";
 import { backedFile, listRing, missingMarkers, type RingFiles } from "./backup_records.ts";
 import { folderBeside } from "../../files/access/guards.ts";
 import { readBackupReaders } from "../../sync/folder/backup_readers.ts";
@@ -73,7 +73,7 @@ export async function findNextFiles(client: RingClient, last: LastBackup): Promi
     places: [
       ...ring.places,
       ...closed.flatMap(({ name }) => placeOf(name) ?? []),
-      ...unpublishedPlaces(privacy, all.filter(({ name }) => !isInternalFile(name))),
+      ...unpublishedPaths(privacy, all.filter(({ name }) => !isInternalFile(name))),
     ],
   };
 }

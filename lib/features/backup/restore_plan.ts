@@ -22,7 +22,7 @@ import type { FileRecord } from "../../ring/file_record.ts";
 import type { LocalFailure } from "../../sync/folder/local_files.ts";
 import { hashFile } from "../../sync/folder/read_file.ts";
 import { LocalError, localFailure } from "../../sync/local_error.ts";
-import { areInBucket } from "../../sync/places.ts";
+import { areInBucket } from "../../sync/ring_paths.ts";
 import type { Report } from "../../sync/report.ts";
 import { findEarlierFolder, findRecord } from "../../sync/ring_files.ts";
 import { shellWord } from "../../sync/words.ts";

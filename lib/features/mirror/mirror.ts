@@ -20,8 +20,8 @@ import { RingChanges } from "./act/ring_changes.ts";
 import { Transfers } from "./act/transfers.ts";
 import { findDatabaseConflicts, findOpenSign, findOpenText, isOwnLog, isSpentLog } from "./databases/database_logs.ts";
 import { prepareFolders, receiveFolders, sendFolders } from "./folders/empty_folders.ts";
-import { closeLost, noteMissingFiles, noteMissingPlaces, notePlacePrivacy } from "./folders/private_folders.ts";
-import { assertPlaceExists } from "./folders/renamed_folders.ts";
+import { closeLost, noteMissingFiles, noteMissingPaths, notePathPrivacy } from "./folders/private_folders.ts";
+import { assertPathExists } from "./folders/renamed_folders.ts";
 import { reportSplitFolders } from "./folders/renamed_here.ts";
 import { settleReplaced } from "./folders/replaced_folders.ts";
 import { holdBackMissing, withCarriedFiles } from "./folders/whole_moves.ts";
@@ -221,9 +221,9 @@ export class Mirror {
     this.#transfers.dropOutdated({ all: !hasRules });
     // With only a part of the ring's changes, a renamed folder would seem deleted.
     if (!hasRules || !ring.isReady) return lookMs.busy;
-    assertPlaceExists(this.#parts);
+    assertPathExists(this.#parts);
     await closeLost(this.#parts);
-    await noteMissingPlaces(this.#parts);
+    await noteMissingPaths(this.#parts);
     await receiveFolders(this.#parts);
     const now = clock.now();
     if (!this.#names.expectsMore) this.#togetherSince = now;
@@ -262,7 +262,7 @@ export class Mirror {
     if (isEqual || stuck.size >= folder.changed.size + ring.changed.size) this.#progress.end();
     if (!isEqual) return Math.min(due.nextMs, foldersMs, lookMs.busy);
     if (this.#hasWorked && ring.connection !== undefined) {
-      await notePlacePrivacy(this.#parts);
+      await notePathPrivacy(this.#parts);
       this.#hasWorked = false;
     }
     if (stuck.size === 0) writer.dropParts();

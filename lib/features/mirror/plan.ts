@@ -375,7 +375,7 @@ export function findRingChmod(record: FileRecord, { stamp }: { readonly stamp: S
   return (factOf(record, "opened") ?? "") >= stamp ? "opens" : undefined;
 }
 
-/** Moves files whose content the plan would delete at one place, and transfer to another. */
+/** Moves files whose content the plan would delete at one path, and transfer to another. */
 export function withMoves<Transfer extends Put | Get>(
   transfers: readonly Transfer[],
   deletions: readonly { readonly name: string; readonly sha256: string }[],

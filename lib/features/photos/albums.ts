@@ -16,7 +16,7 @@ import {
   lookOf,
   stemOf,
 } from "../../file_kinds/file_kind.ts";
-import { isHiddenPath } from "../../file_kinds/secret_places.ts";
+import { isHiddenPath } from "../../file_kinds/secret_paths.ts";
 import { describeAlbum } from "./page/album_text.ts";
 import { isMissing } from "../../files/missing.ts";
 import type { Opening } from "../../web/auth/link_page.ts";

@@ -217,7 +217,7 @@ async function* checkFiles(
   yield* pMapIterable(findFiles(client, places), check, { concurrency: openedAtOnce });
 }
 
-/** Yields each file and each empty folder of some places once, if the client may read it. */
+/** Yields each file and each empty folder of some paths once, if the client may read it. */
 async function* findFiles(client: Downloader, places: readonly string[]): AsyncGenerator<ClientFile> {
   const { files, mayRead, acceptsPartial } = client;
   const { mounts = [] } = files.status();
@@ -251,7 +251,7 @@ async function* findFiles(client: Downloader, places: readonly string[]): AsyncG
   }
 }
 
-/** Yields the marker of each folder at a place that is not `filled`, under the name of that folder. */
+/** Yields the marker of each folder at a path that is not `filled`, under the name of that folder. */
 async function* findEmptyFolders(
   { files, mayRead }: Pick<Downloader, "files" | "mayRead">,
   { place, filled }: { readonly place: string; readonly filled: ReadonlySet<string> },
@@ -266,7 +266,7 @@ async function* findEmptyFolders(
   }
 }
 
-/** @throws {ResourceError} 503 if a place may have files that this server cannot read now. */
+/** @throws {ResourceError} 503 if a path may have files that this server cannot read now. */
 async function assertWhole({ files, mayRead }: Downloader, place: string): Promise<void> {
   assertKnown(files, place);
   const lacking = isFolder(place)

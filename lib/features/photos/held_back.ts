@@ -7,7 +7,7 @@
  */
 import type { GpsRemoval, HeldBackPage } from "../../protocol/photo_replies.ts";
 import { isInternalFile, toName } from "../../protocol/records/name.ts";
-import { isHiddenFromGuests } from "../../file_kinds/secret_places.ts";
+import { isHiddenFromGuests } from "../../file_kinds/secret_paths.ts";
 import { BoundedMap } from "../../runtime/bounded_map.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
 import { Turns } from "../../runtime/turn.ts";
@@ -64,7 +64,7 @@ export async function isHeldBack(
 }
 
 /**
- * Finds one page of the files at a place that a link holds back, among the `files` that the client may read.
+ * Finds one page of the files at a path that a link holds back, among the `files` that the client may read.
  *
  * @throws {StatusError} If they cannot be listed now.
  */

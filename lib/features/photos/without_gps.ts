@@ -5,7 +5,7 @@ import type { Files } from "../../files/backend.ts";
 import { keepsGps, removeGps } from "./formats/gps.ts";
 import type { RepresentedFile } from "../../web/files/representation.ts";
 
-/** The file without its place, with an open reader; `undefined` if its body is lost on this server. */
+/** The file without its GPS position, with an open reader; `undefined` if its body is lost on this server. */
 export async function withoutGps(
   backend: Files,
   { file, removal }: { readonly file: RepresentedFile; readonly removal: GpsRemoval },

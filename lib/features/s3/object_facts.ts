@@ -123,7 +123,7 @@ export function modifiedIn({ meta = {} }: Facts): number | undefined {
   return seconds === undefined ? undefined : Math.floor(Number(seconds) * 1000);
 }
 
-/** The place of a part in a file; `undefined` if there is no such part. */
+/** The position of a part in a file; `undefined` if there is no such part. */
 export function rangeOfPart(
   number: number,
   { size, parts = [[1, size]] }: { readonly size: number; readonly parts?: Facts["parts"] | undefined },

@@ -172,7 +172,7 @@ export class S3 {
     const { request } = call;
     const chunkKey = this.#authenticate(call, side);
     const { keys, authorization, passwords } = this.#options;
-    const missed = await keys?.missedEnds.find(authorization.keyOf(request));
+    const missed = await keys?.missedRevocations.find(authorization.keyOf(request));
     if (missed !== undefined) throw new S3Error("ServiceUnavailable", missed.detail);
     Object.assign(request.headers, fieldsInLink(request));
     const { right, body, handle } = operationOf(call);

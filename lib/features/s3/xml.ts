@@ -7,7 +7,7 @@ import type { Content } from "../../web/http/reply.ts";
 const s3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/";
 
 /** How many characters of a long reply are sent at a time. */
-const pieceLength = 64 * 1024;
+const chunkLength = 64 * 1024;
 
 /** Texts that need no escaping in XML. */
 const plain = /^[\w /:.,+="-]*$/;
@@ -45,7 +45,7 @@ export function longXmlReply(root: string, children: Iterable<string>): Content 
     let text = writeXml(root, "").slice(0, -end.length);
     for (const child of children) {
       text += child;
-      if (text.length < pieceLength) continue;
+      if (text.length < chunkLength) continue;
       yield text;
       text = "";
       await turns.share();

@@ -8,7 +8,7 @@
 import type { SiteRules } from "../../files/access/site_rules.ts";
 import { type ClientFile, isInRing } from "../../files/client_file.ts";
 import { bucketRefusal } from "../../files/change.ts";
-import type { PlacedLock } from "../../protocol/internal_files/lock_file.ts";
+import type { LockAtPath } from "../../protocol/internal_files/lock_file.ts";
 import { assertKnown, findMissing, missingError } from "../../files/missing.ts";
 import { asProblem, type Problem, ResourceError, StatusError } from "../../files/problem.ts";
 import { spellingOf } from "../../files/access/spellings.ts";
@@ -70,7 +70,7 @@ const bodyBytesMax = 64 * 1024;
 const wantedLengthMax = 16 * 1024;
 
 /** How many characters of a long reply are sent at a time. */
-const pieceLength = 64 * 1024;
+const chunkLength = 64 * 1024;
 
 /** How many files of a list are described at the same time: their properties may be on another server. */
 const describedAtOnce = 32;
@@ -80,7 +80,7 @@ interface Described {
   readonly path: string;
   /** The path as the reply has it. It begins with the requested one, or rclone would ignore the resource. */
   readonly spelled: string;
-  readonly locks: readonly PlacedLock[];
+  readonly locks: readonly LockAtPath[];
   readonly noted: Properties;
 }
 
@@ -524,7 +524,7 @@ function multistatus(responses: Iterable<string> | AsyncIterable<string>): Reply
     let text = `<?xml version="1.0" encoding="utf-8"?>\n<D:multistatus xmlns:D="DAV:">`;
     for await (const response of responses) {
       text += response;
-      if (text.length < pieceLength) continue;
+      if (text.length < chunkLength) continue;
       yield text;
       text = "";
     }

@@ -10,7 +10,7 @@
 import { tagOf } from "../../files/client_file.ts";
 import { randomBytes } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
-import { type Lock, type PlacedLock, readLocks } from "../../protocol/internal_files/lock_file.ts";
+import { type Lock, type LockAtPath, readLocks } from "../../protocol/internal_files/lock_file.ts";
 import { asProblem, type Problem, ResourceError } from "../../files/problem.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
 import { foldersOf, parentOf } from "../../protocol/records/name.ts";
@@ -100,7 +100,7 @@ export class Locks {
     }
   }
 
-  async #locksOf({ path, isMembership, isDeep }: Change): Promise<readonly PlacedLock[]> {
+  async #locksOf({ path, isMembership, isDeep }: Change): Promise<readonly LockAtPath[]> {
     return [
       ...await this.on(path),
       ...isMembership ? await this.at(parentOf(path)) : [],
@@ -137,7 +137,7 @@ export class Locks {
   }
 
   /** Takes a lock. Without a document, extends the lock that the header field `If` names. */
-  async lock(headers: IncomingHttpHeaders, target: DavTarget, document: XmlElement | undefined): Promise<PlacedLock> {
+  async lock(headers: IncomingHttpHeaders, target: DavTarget, document: XmlElement | undefined): Promise<LockAtPath> {
     const { path } = target;
     const until = Date.now() + secondsIn(headers["timeout"]?.toString()) * 1000;
     if (document === undefined) return await this.#extend(headers, target, until);
@@ -147,7 +147,7 @@ export class Locks {
     return { ...lock, path };
   }
 
-  async #extend(headers: IncomingHttpHeaders, target: DavTarget, until: number): Promise<PlacedLock> {
+  async #extend(headers: IncomingHttpHeaders, target: DavTarget, until: number): Promise<LockAtPath> {
     const tokens = await this.#judge(headers, target);
     const lock = (await this.on(target.path)).find(({ token }) => tokens.has(token));
     if (lock === undefined) {
@@ -218,7 +218,7 @@ export class Locks {
   }
 
   /** The locks on a file or a folder: its own, and those of the folders that it is in. */
-  async on(path: string): Promise<readonly PlacedLock[]> {
+  async on(path: string): Promise<readonly LockAtPath[]> {
     const found = [...await this.at(path)];
     for (const folder of foldersOf(path).toReversed()) {
       found.push(...(await this.at(folder)).filter(({ isDeep }) => isDeep));
@@ -229,20 +229,20 @@ export class Locks {
   /** Returns a function like {@linkcode on} for the children of a folder, which has the locks `onFolder`. */
   async onChildren(
     folder: string,
-    onFolder: readonly PlacedLock[],
-  ): Promise<(path: string) => Promise<readonly PlacedLock[]>> {
+    onFolder: readonly LockAtPath[],
+  ): Promise<(path: string) => Promise<readonly LockAtPath[]>> {
     const read = await this.#files.readerOfChildren(internalNames.locks, folder);
     const inherited = onFolder.filter(({ isDeep }) => isDeep);
     return async (path) => [...await this.#locksIn(await read(path), path), ...inherited];
   }
 
   /** The locks that were taken for exactly this path. */
-  async at(path: string): Promise<readonly PlacedLock[]> {
+  async at(path: string): Promise<readonly LockAtPath[]> {
     const text = path === "" ? undefined : await this.#files.internal.text(internalNames.locks + path);
     return await this.#locksIn(text, path);
   }
 
-  async #locksIn(text: string | undefined, path: string): Promise<readonly PlacedLock[]> {
+  async #locksIn(text: string | undefined, path: string): Promise<readonly LockAtPath[]> {
     const locks = readLocks(text);
     // Removes a file whose locks have all ended.
     if (text !== undefined && locks.length === 0) await this.#removeEnded(path);
@@ -250,7 +250,7 @@ export class Locks {
   }
 
   /** A lock as this client sees it. Programs describe their user with an address or a host name: not for guests. */
-  #placed({ info, ...lock }: Lock, path: string): PlacedLock {
+  #placed({ info, ...lock }: Lock, path: string): LockAtPath {
     if (this.#files.backend.isForGuest) return { ...lock, owner: "", path };
     return { ...lock, ...(info !== undefined && { info }), path };
   }
@@ -265,12 +265,12 @@ export class Locks {
   }
 
   /** The locks of everything in a folder. */
-  #within(path: string): Promise<readonly PlacedLock[]> {
+  #within(path: string): Promise<readonly LockAtPath[]> {
     return Array.fromAsync(this.list(`${path}/`));
   }
 
   /** The locks of all paths that begin with `prefix`. */
-  async *list(prefix: string): AsyncGenerator<PlacedLock, void, void> {
+  async *list(prefix: string): AsyncGenerator<LockAtPath, void, void> {
     for await (const { name } of this.#files.filesIn(internalNames.locks + prefix)) {
       const path = name.slice(internalNames.locks.length);
       yield* readLocks(await this.#files.internal.text(name)).map((lock) => this.#placed(lock, path));
@@ -278,7 +278,7 @@ export class Locks {
   }
 
   /** Takes a lock. If another lock excludes it, returns that one. */
-  async take(path: string, lock: Lock): Promise<PlacedLock | undefined> {
+  async take(path: string, lock: Lock): Promise<LockAtPath | undefined> {
     const before = await this.#obstacle(path, lock);
     if (before !== undefined) return before;
     let obstacle: Lock | undefined;
@@ -300,7 +300,7 @@ export class Locks {
   }
 
   /** Changes when a lock ends. */
-  async refresh({ path, token }: PlacedLock, until: number): Promise<void> {
+  async refresh({ path, token }: LockAtPath, until: number): Promise<void> {
     await this.#change(path, (locks) => locks.map((lock) => lock.token === token ? { ...lock, until } : lock));
   }
 
@@ -314,7 +314,7 @@ export class Locks {
     return isThere;
   }
 
-  async #obstacle(path: string, lock: Lock): Promise<PlacedLock | undefined> {
+  async #obstacle(path: string, lock: Lock): Promise<LockAtPath | undefined> {
     const others = [...await this.on(path), ...lock.isDeep ? await this.#within(path) : []];
     return others.find((other) => excludes(other, lock));
   }
@@ -332,13 +332,13 @@ function excludes(a: Lock, b: Lock): boolean {
   return a.token !== b.token && !(a.isShared && b.isShared);
 }
 
-function lockedError({ path, until }: PlacedLock): ResourceError {
+function lockedError({ path, until }: LockAtPath): ResourceError {
   const end = new Date(until).toISOString().replace(/\.\d+/, "");
   return new ResourceError(423, `"${path}" is locked by another program until ${end}`);
 }
 
 /** The property `lockdiscovery`. `hrefOf` formats a path for clients. */
-export function describeLocks(locks: readonly PlacedLock[], hrefOf: (path: string) => string): string {
+export function describeLocks(locks: readonly LockAtPath[], hrefOf: (path: string) => string): string {
   return locks.map(({ token, isShared, isDeep, until, owner, path }) => {
     const seconds = Math.max(0, Math.ceil((until - Date.now()) / 1000));
     return "<D:activelock><D:locktype><D:write/></D:locktype>" +

@@ -3,7 +3,7 @@ import type { Readers } from "../../protocol/requests.ts";
 import type { SiteHeaders } from "../site/site_headers.ts";
 import { andThen, type Problem } from "../problem.ts";
 import { headersName, indexName } from "../../protocol/records/name.ts";
-import { protectedPlace, type Protection } from "../site/basic_auth.ts";
+import { protectedPath, type Protection } from "../site/basic_auth.ts";
 
 /** How deeply the folder of a site can be nested. To check a path with thousands of folders would take too long. */
 const siteDepthMax = 16;
@@ -28,13 +28,13 @@ export type FoundProtection = Protection | Problem | undefined;
 
 export type FoundHeaders = SiteHeaders | Problem | undefined;
 
-/** The place of a file in a site: the folder of the site, and the path in it, which begins with a slash. */
+/** The location of a file in a site: the folder of the site, and the path in it, which begins with a slash. */
 export interface Place {
   readonly folder: string;
   readonly path: string;
 }
 
-/** The protection of a file, and its place. */
+/** The protection of a file, and its location. */
 export interface Guard {
   readonly protection: Protection | Problem;
   /** The file itself, or the folder that is protected, with a slash at its end; empty for all files. */
@@ -111,7 +111,7 @@ export function pageBeside(folder: string): string {
 /** The path that such a page has for the `_headers` in its folder. */
 export const startPagePath = `/${indexName}`;
 
-/** How a search finds the passwords of a place, and the `_headers` of a folder. */
+/** How a search finds the passwords of a path, and the `_headers` of a folder. */
 interface Lookup<Later = never> {
   readonly find: (place: Place) => FoundProtection | (Later & Promise<FoundProtection>);
   readonly headersIn: (folder: string) => FoundHeaders | (Later & Promise<FoundHeaders>);
@@ -152,7 +152,7 @@ export function bothOf(a: Guard | undefined, b: Guard | undefined): Guard | unde
 }
 
 /**
- * Whether a file's password also opens its private place. It does only if that is a folder, and the password is for the
+ * Whether a file's password also opens its private path. It does only if that is a folder, and the password is for the
  * same folder or a part of it.
  */
 export function opens(password: Guard, closed: string): boolean {
@@ -174,7 +174,7 @@ export function orElse(first: FoundGuard, next: () => FoundGuard): FoundGuard {
   });
 }
 
-/** Decides between the passwords for a place, and the permission `private` of a place. */
+/** Decides between the passwords for a path, and the permission `private` of a path. */
 export function nearer(password: Guard | undefined, place: string | Problem | undefined): Guard | undefined {
   if (typeof place === "object") return { protection: place, place: "" };
   if (place === undefined) return password;
@@ -198,7 +198,7 @@ export function search(name: string, find: (place: Place) => FoundProtection | P
       const guard = protection &&
         {
           protection,
-          place: "detail" in protection ? folder : protectedPlace(protection, { name, folder }),
+          place: "detail" in protection ? folder : protectedPath(protection, { name, folder }),
           site: folder,
         };
       return end === -1 ? guard : orElse(guard, () => searchFrom(name.lastIndexOf("/", end - 1)));

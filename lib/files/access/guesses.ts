@@ -5,7 +5,7 @@ import { confidentialIn } from "../../file_kinds/confidential.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { folderAbove, isHeadersFile, quoteText } from "../../protocol/records/name.ts";
 import { isProgramFile, repositoryOf } from "../../file_kinds/program_files.ts";
-import { describeSecrets, findSecretPlace } from "../../file_kinds/secret_places.ts";
+import { describeSecrets, findSecretPath } from "../../file_kinds/secret_paths.ts";
 import type { ListedFile, Privacy } from "../../protocol/requests.ts";
 import { Turns } from "../../runtime/turn.ts";
 import { takeSmall } from "../../storage/body.ts";
@@ -52,7 +52,7 @@ async function findSecrets(backend: Files, change: PlannedFiles): Promise<Refuse
     if (source === undefined || !isForNobody(await findProtection(source.name, { backend, rules: before }))) continue;
     after ??= await rulesAfter(backend, [...marks, ...headersIn(writes)]);
     if (isForNobody(await findProtection(name, { backend, rules: after }))) continue;
-    const place = findSecretPlace(name, "") && findSecretPlace(source.name, "");
+    const place = findSecretPath(name, "") && findSecretPath(source.name, "");
     if (isNamed && !place?.endsWith("/")) continue;
     const bytes = place === undefined ? takeSmall(backend.openBody(sha256)) : undefined;
     if (place !== undefined || (bytes && confidentialIn(bytes, name))) secrets.add(place ?? source.name);

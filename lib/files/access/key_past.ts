@@ -8,21 +8,21 @@ import type { DeletedAnswer, DeletedFile, LogAnswer, VersionsAnswer } from "../.
 import { type FileRecord, purgedFolder } from "../../ring/file_record.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { thinnedTo } from "../../storage/versions/version_rules.ts";
-import type { StandIn } from "../backend.ts";
+import type { ProxyServer } from "../backend.ts";
 import type { Past } from "../past.ts";
 import { cursorAfter } from "../trash_order.ts";
 import type { Key } from "./key.ts";
 
 /**
  * The records of a file, the newest first, that were current during the time of a key. A guest gets them without the
- * addresses and the commands of others. `past` is absent if the records are from a stand-in.
+ * addresses and the commands of others. `past` is absent if the records are from a proxy.
  */
 export function versionsFor(
   key: Key,
   { records, past }: { readonly records: readonly FileRecord[]; readonly past?: Pick<Past, "endOf"> | undefined },
 ): readonly FileRecord[] {
   const from = key.pastFrom(records[0]?.name ?? "");
-  // The record that replaced a version may have been dropped, so the store is asked when the version ended. A stand-in
+  // The record that replaced a version may have been dropped, so the store is asked when the version ended. A proxy
   // cannot be asked, but its list has gaps only after it was thinned out.
   const hasLasted = (version: FileRecord) =>
     past === undefined ? records.length < thinnedTo : (past.endOf(version) ?? 0) >= stampMillis(from);
@@ -38,22 +38,22 @@ function withoutAuthor(record: FileRecord): FileRecord {
 }
 
 /**
- * A page of versions for a key. It is from the `standIn`, or else from `past`. The last deletion and the mark of a
+ * A page of versions for a key. It is from the `proxy`, or else from `past`. The last deletion and the mark of a
  * purge stay in the page. They have no content, and without them a mirror would upload the file again.
  */
 export async function versionPageFor(
   key: Key,
-  { page, past, standIn }: {
+  { page, past, proxy }: {
     readonly page: VersionsAnswer;
     readonly past: Past;
-    readonly standIn: StandIn | undefined;
+    readonly proxy: ProxyServer | undefined;
   },
 ): Promise<VersionsAnswer> {
   const shown = new Map<string, ReadonlySet<string>>();
   for (const name of new Set(page.records.map(({ name }) => name))) {
     // An earlier name may be outside the folders of the key.
-    const records = name.startsWith(purgedFolder) || key.mayWrite(name) ? await (standIn ?? past).versions(name) : [];
-    const versions = versionsFor(key, { records, past: standIn === undefined ? past : undefined });
+    const records = name.startsWith(purgedFolder) || key.mayWrite(name) ? await (proxy ?? past).versions(name) : [];
+    const versions = versionsFor(key, { records, past: proxy === undefined ? past : undefined });
     shown.set(name, new Set([...records.slice(0, 1), ...versions].map(({ stamp }) => stamp)));
   }
   return { ...page, records: page.records.filter(({ name, stamp }) => shown.get(name)?.has(stamp)) };

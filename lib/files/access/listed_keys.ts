@@ -37,7 +37,7 @@ export function withListedKey(backend: KeyRecords, line: FileChange, before: Fil
   return isTooLong({ more }) ? line : { ...line, more };
 }
 
-/** The first parts of the key for a new place: the folders that it shares with its nearest neighbour. */
+/** The first parts of the key for a new path: the folders that it shares with its nearest neighbour. */
 function foldersListed(backend: KeyRecords, place: string): readonly string[] {
   for (const folder of foldersAbove(place).filter((folder) => !isAscii(withoutBucket(folder))).reverse()) {
     const [first] = backend.namesHere(folder, 1);

@@ -71,7 +71,7 @@ async function findGuarded(line: ListedFile, { backend, before, after, newest }:
   return Math.max(depth, depthOf(await before.passwordOf(name)), (version && factOf(version, "guarded")) ?? -1);
 }
 
-/** The length of the place that a password protects; -1 without a login that works. */
+/** The length of the path that a password protects; -1 without a login that works. */
 function guardedBy(guard: Guard | undefined, backend: Files): number {
   if (guard === undefined || usersOf(guard).length === 0) return -1;
   if (!guard.isBeside) return guard.place.length;

@@ -21,7 +21,7 @@ import { toName } from "../../protocol/records/name.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import { emptySha256, type FileRecord } from "../../ring/file_record.ts";
 import type { Stamp } from "../../ring/stamp.ts";
-import { protectedPlace, type Protection } from "../site/basic_auth.ts";
+import { protectedPath, type Protection } from "../site/basic_auth.ts";
 import { SiteHeaders } from "../site/site_headers.ts";
 import { folderBeside, startPagePath } from "./guards.ts";
 
@@ -49,7 +49,7 @@ export function lineOfNote(rule: PasswordRule): ListedFile {
 /**
  * Whether a file is locked.
  *
- * @param options.depth The length of the place whose password the file has now; -1 if it has none.
+ * @param options.depth The length of the path whose password the file has now; -1 if it has none.
  * @param options.isInForce Whether the `_headers` of a note has its rule.
  */
 export function isLocked(
@@ -77,12 +77,12 @@ export function isLocked(
   });
 }
 
-/** The length of the place that the rule of a note protects; -1 if the rule is not for this file. */
+/** The length of the path that the rule of a note protects; -1 if the rule is not for this file. */
 function depthIn({ folder, headers }: PasswordNote, file: string): number {
   const name = toName(file);
   if (folderBeside(name) === folder) return headers.protectionOf(startPagePath) === undefined ? -1 : name.length;
   const found: Protection | undefined = name.startsWith(folder)
     ? headers.protectionOf(`/${name.slice(folder.length)}`)
     : undefined;
-  return found === undefined ? -1 : protectedPlace(found, { name, folder }).length;
+  return found === undefined ? -1 : protectedPath(found, { name, folder }).length;
 }

@@ -42,7 +42,7 @@ export function ruleText({ protection, site = "" }: Guard): string {
 
 /**
  * Whether a name gets readers that a guard keeps out: everybody, or the logins of an outer rule. Not so if a
- * `_headers` says `! Basic-Auth` for a place `within` this one.
+ * `_headers` says `! Basic-Auth` for a path `within` this one.
  */
 export async function gainsReaders(
   { backend, before, after }: PlannedWrite,
@@ -80,7 +80,7 @@ export function consentingFolder(backend: Files, { name, setIn }: { name: string
   return backend.folderOf(top + headersName).hasRecords ? top : "";
 }
 
-/** Whether a `_headers` in the folder `by` says `! Basic-Auth` for a file, and for a place `within` this one. */
+/** Whether a `_headers` in the folder `by` says `! Basic-Auth` for a file, and for a path `within` this one. */
 export async function hasConsent(
   rules: SiteRules,
   { name, within, by }: { name: string; within: string; by: string },

@@ -276,7 +276,7 @@ async function findEmptiedRule(write: UploadingWrite): Promise<Refused | undefin
     if (here === undefined || here.deleted || !isDocument(here)) continue;
     const guard = await before.passwordOf(here.name, { repaired });
     if (guard === undefined || "detail" in guard.protection) continue;
-    // The rule for `members/` also protects `members.html`, whose place ends at the dot.
+    // The rule for `members/` also protects `members.html`, whose path ends at the dot.
     const place = guard.isBeside ? guard.site ?? "" : guard.place.replace(/\.$/, "/");
     const losesPage = isPage(here) || losing.get(ruleText(guard))?.losesPage === true;
     losing.set(ruleText(guard), { guard: { ...guard, place }, losesPage });

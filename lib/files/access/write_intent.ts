@@ -8,7 +8,7 @@ import { toName } from "../../protocol/records/name.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { FileChange, Files, NameOptions, Source } from "../backend.ts";
-import { sourcesOf } from "../place_move.ts";
+import { sourcesOf } from "../path_move.ts";
 
 /** The purpose of a write. */
 export type Intent =

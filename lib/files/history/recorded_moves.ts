@@ -14,7 +14,7 @@ import { forEachInTurns } from "../../runtime/turn.ts";
 import { hasVersions } from "../../storage/versions/version_rules.ts";
 import type { FileChange } from "../backend.ts";
 import { currentRequester } from "../client_changes.ts";
-import { sourcesOf } from "../place_move.ts";
+import { sourcesOf } from "../path_move.ts";
 import { followedMovesMax } from "../versions/earlier_names.ts";
 
 /** Reads the newest record of a name. After `ring gc`, its tombstone is among the versions. */

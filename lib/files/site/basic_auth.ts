@@ -64,7 +64,7 @@ function hashOf(pair: string): string {
 }
 
 /** The folder that a rule such as `/members/*` in a `_headers` protects. A rule for one path protects only the file. */
-export function protectedPlace(
+export function protectedPath(
   { path, fallbackIn }: Protection,
   { name, folder }: { name: string; folder: string },
 ): string {

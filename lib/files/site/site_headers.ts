@@ -182,7 +182,7 @@ export class SiteHeaders {
   }
 
   /** The files and folders, relative to this file, in which its passwords may let visitors in. */
-  get passwordPlaces(): readonly string[] {
+  get passwordPaths(): readonly string[] {
     if (this.flaw !== undefined) return [""];
     return this.protectedPaths.map((path) => toName(decodeURI(path)).slice(1).replace(/[^/]*[*:].*/s, ""));
   }

@@ -281,7 +281,7 @@ function belongsTo(log: DeletedFile, database: DeletedFile): boolean {
 }
 
 /**
- * The steps that bring back the deleted files of a place, and the names of those that come back only by name. Each step
+ * The steps that bring back the deleted files of a path, and the names of those that come back only by name. Each step
  * needs a free name, so it replaces nothing.
  */
 export function planUndelete(

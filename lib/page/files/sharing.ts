@@ -1,5 +1,5 @@
 /** The dialog in which a folder or a file is shared by links, and a folder is made private or public. */
-import type { Share, SharedPlace } from "../../protocol/http_replies.ts";
+import type { Share, SharedPath } from "../../protocol/http_replies.ts";
 import { toName, topOf } from "../../protocol/records/name.ts";
 import { sizeText } from "../../runtime/counts.ts";
 import { home } from "../addresses.ts";
@@ -19,8 +19,8 @@ import { showOnScreen } from "../controls/screen_dialog.ts";
 import { readJson } from "../read_json.ts";
 import { formatMoment, formatPast } from "../../status/units.ts";
 
-/** The facts about the shared place, with the size of a folder. */
-type Facts = Partial<SharedPlace> & { isPrivate: boolean; bytes?: number | undefined };
+/** The facts about the shared path, with the size of a folder. */
+type Facts = Partial<SharedPath> & { isPrivate: boolean; bytes?: number | undefined };
 
 /** The kinds of shares, with what people can do then. */
 const kinds = [
@@ -45,7 +45,7 @@ const times = [["30", "for 30 days"], ["1", "for a day"], ["365", "for a year"],
 const nameLengthMax = 60;
 const namedMax = 3;
 
-/** The effect of making a public place private, by its part in a web site; and of leaving it public. */
+/** The effect of making a public path private, by its part in a web site; and of leaving it public. */
 const closingEffects = {
   none: "Then only people with a link or a login can read it.",
   part: "Then only people with a link or a login can read it. Visitors of your web site no longer can.",
@@ -72,7 +72,7 @@ const sizes = [10e9, 1e9, 100e9, 1e12, 10e12].map((
  *
  * @param place a file, a folder with a slash at its end, or empty for all files
  * @param access `site` is the ring's site folder, if it has one. `onAccess` is called when the user has changed who can
- *   read the place, and `onLinks` when the list of links was read again
+ *   read the path, and `onLinks` when the list of links was read again
  */
 export async function openSharing(
   place: string,
@@ -92,7 +92,7 @@ export async function openSharing(
     icon("close"),
   );
   const another = button({ id: "sharing-new", hidden: true }, beginLink, icon("plus"), "New link");
-  const placeQuery = { [isFile(place) ? "file" : "folder"]: place };
+  const pathQuery = { [isFile(place) ? "file" : "folder"]: place };
   let facts: Facts = { isPrivate };
   // In a ring with a site folder, only the other top folders can be opened and closed.
   const isFixed = site !== undefined && (place === "" || place === site || place !== topOf(place));
@@ -102,7 +102,7 @@ export async function openSharing(
   });
   const { form, show } = shareForm({ place, isFixed }, async (choices) => {
     await loading;
-    const query = new URLSearchParams({ ...placeQuery, ...choices, page: home });
+    const query = new URLSearchParams({ ...pathQuery, ...choices, page: home });
     if (facts.isPrivate) query.delete("private");
     if (query.has("private") && (facts.site === "whole" || place === "")) {
       const answer = await askAboutSite(place);
@@ -152,13 +152,13 @@ export async function openSharing(
       result.replaceChildren(`The link for ${label} has expired. Press Extend to make it work again.`);
       return await (loading = load());
     }
-    if (action === "unshare" && !await confirmEnd(share)) return;
+    if (action === "unshare" && !await confirmRevocation(share)) return;
     if (action === "relink" && !await confirmRelink(share, { place, facts })) return;
     const daysLeft = Math.max(0, Math.ceil((until - serverTime()) / 86_400_000));
     const more = {
       link: { page: home },
       extend: { days: `${daysLeft + extensionDays}` },
-      relink: placeQuery,
+      relink: pathQuery,
       unshare: {},
     };
     const answer = await call(action, { name, ...more[action] });
@@ -182,7 +182,7 @@ export async function openSharing(
   }
 
   async function load(): Promise<void> {
-    const answer = await readJson("shares.json", placeQuery);
+    const answer = await readJson("shares.json", pathQuery);
     // The same links are not rendered again, so that no click is lost.
     if (shown === (shown = `${JSON.stringify(answer)}`)) return;
     const { shares = [], ended = [], expired = [], place: found = facts, bytes } = answer ?? {};
@@ -217,7 +217,7 @@ function hasExpired({ until = Infinity }: Share): boolean {
   return until <= serverTime();
 }
 
-async function confirmEnd(share: Share): Promise<boolean> {
+async function confirmRevocation(share: Share): Promise<boolean> {
   const { name, label = name, isLink } = share;
   const effect = hasExpired(share)
     ? "has expired, and can then no longer be extended"
@@ -258,9 +258,9 @@ function isFile(place: string): boolean {
 }
 
 /**
- * The choices for a new link. `show` says what these mean for a place with certain facts.
+ * The choices for a new link. `show` says what these mean for a path with certain facts.
  *
- * @param shared `isFixed` if the place cannot be made private
+ * @param shared `isFixed` if the path cannot be made private
  * @param onSubmit gets parameters of the action `share`
  */
 function shareForm(
@@ -357,7 +357,7 @@ function describeInside(folders: readonly string[]): string {
 }
 
 /**
- * For example `can look at it, until 24 Jan`; `undefined` if the share has nothing to do with the place. Shares of the
+ * For example `can look at it, until 24 Jan`; `undefined` if the share has nothing to do with the path. Shares of the
  * folders around it, and of what is in it, count, too. So do ended links that it can be given to.
  */
 function describeRights(share: Share, { place, hasEnded }: { place: string; hasEnded: boolean }): string | undefined {
@@ -412,13 +412,13 @@ function shareItem(
   return element("li", {}, words, buttons);
 }
 
-/** Says who can read a place that is not open to everybody. */
+/** Says who can read a path that is not open to everybody. */
 function describeClosed({ isPrivate, hasPassword }: Facts): string | undefined {
   if (isPrivate) return "It is private: only people with a link or a login can read it.";
   return hasPassword ? passwordText : undefined;
 }
 
-/** Says who can read a place in a ring with a site folder, where its top folder decides that. */
+/** Says who can read a path in a ring with a site folder, where its top folder decides that. */
 function fixedAccessLine(place: string, site: string) {
   const line = element("p", { class: "soft" });
   const ofAll = `Visitors read only ${site} and the folders that you publish, but a link from here opens all files.`;
@@ -429,7 +429,7 @@ function fixedAccessLine(place: string, site: string) {
   return { line, show };
 }
 
-/** Says who can read a place without a link. A folder has a switch for that. */
+/** Says who can read a path without a link. A folder has a switch for that. */
 function accessLine(place: string, onChange: () => Promise<void>) {
   const said = element("small", { class: "soft" });
   const input = element("input", { type: "checkbox", role: "switch" });

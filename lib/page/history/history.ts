@@ -317,7 +317,7 @@ const changeWords: Record<string, readonly [text: string, tone: Deed["tone"], mo
   full: ["ran out of disk space", "bad", "and takes no new files"],
 };
 
-/** All links and keys that were not ended by hand. */
+/** All links and keys that were not revoked by hand. */
 function linksIn({ shares = [], ended = [], expired = [] }: Sharing): Share[] {
   return [...shares, ...ended, ...expired];
 }

@@ -62,7 +62,7 @@ export async function showAccess(): Promise<void> {
     const asks = row.kind !== "login" || row.isOwn;
     if (asks && await ask({ title: `${verb} ${name}?`, text, confirm: verb }) === undefined) return;
     const answered = call(path, { [parameter]: row.name });
-    // The end of its own access clears this page.
+    // The revocation of its own access clears this page.
     if (row.isOwn) keepAnswer(answered.then((answer) => "json" in answer ? describeEnd(name, answer) : []));
     const answer = await answered;
     if (row.isOwn && "json" in answer) return;

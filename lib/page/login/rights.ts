@@ -11,7 +11,7 @@ import { firstStatus, link } from "./link.ts";
 /** How long a link may seem to have ended while it follows its folder, in milliseconds. */
 const movingMs = 1000;
 
-/** Makes the link the address of the page, and shows its place. A bookmark may have a former name of that place. */
+/** Makes the link the address of the page, and shows its path. A bookmark may have a former name of that path. */
 export function enterLink(): void {
   if (link === undefined) return;
   const { ticket, place, name } = link;
@@ -28,13 +28,13 @@ export function isOutsideLink(): boolean {
 }
 
 /** The file or the folder that the link of this user opens. */
-export function placeOfLink({ isLink, rights }: OwnStatus = {}): string | undefined {
+export function pathOfLink({ isLink, rights }: OwnStatus = {}): string | undefined {
   return isLink && rights ? [...rights.read, ...rights.add][0] : undefined;
 }
 
 /** Changes the address of the page if its link has followed its folder to another name. Returns whether it has. */
 export function followLink(status: OwnStatus | undefined): boolean {
-  const place = placeOfLink(status);
+  const place = pathOfLink(status);
   if (link === undefined || place === undefined || place === link.place) return false;
   const [former, { rest, photo }] = [link.place, readRoute()];
   const moved = (name: string) => name.startsWith(former) ? place + name.slice(former.length) : "";

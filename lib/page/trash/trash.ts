@@ -113,7 +113,7 @@ class TrashDialog {
     this.#empty.disabled = this.#restoreAll.disabled = isBusy || this.#files.every(({ isOther }) => isOther);
   }
 
-  /** Reads the files of a place again. Returns an error, or an empty text. */
+  /** Reads the files of a path again. Returns an error, or an empty text. */
   async #load(name: string): Promise<string> {
     this.#files = this.#files.filter((file) => !isWithin(file.name, name));
     for (let after: string | undefined = ""; after !== undefined && this.#dialog.open;) {

@@ -1,6 +1,6 @@
 /** Leaves files of a chosen folder out of an upload, by who can read their names in the ring, as `ring put` does. */
-import { type Audience, type PlaceAudience } from "../../protocol/audiences.ts";
-import { audienceRule } from "../../file_kinds/secret_places.ts";
+import { type Audience, type PathAudience } from "../../protocol/audiences.ts";
+import { audienceRule } from "../../file_kinds/secret_paths.ts";
 import {
   exclusionReason,
   hasGeneratedSecret,
@@ -44,7 +44,7 @@ export function hasExcluded(files: readonly NamedFile[]): boolean {
  */
 export async function chooseFiles(
   files: readonly NamedFile[],
-  { audiences, obeysPasswords }: { audiences: readonly PlaceAudience[]; obeysPasswords: (name: string) => boolean },
+  { audiences, obeysPasswords }: { audiences: readonly PathAudience[]; obeysPasswords: (name: string) => boolean },
 ): Promise<{ wanted: NamedFile[]; leftOut: LeftOut | undefined }> {
   const ruled = files.filter(({ name }) => isHeadersFile(name) && obeysPasswords(name));
   const inRing = audienceRule(audiences);

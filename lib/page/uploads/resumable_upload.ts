@@ -20,7 +20,7 @@ const patchesMax = 5000;
 /** The first and the longest pause before another attempt, in milliseconds. */
 const pauseMs = { first: 300, max: 5000 };
 
-/** The largest file that is hashed in one piece, and the size of a piece of other files, in bytes. */
+/** The largest file that is hashed in one piece, and the size of a chunk of other files, in bytes. */
 const hashedBytes = { whole: 32 * 1024 ** 2, piece: 1024 ** 2 };
 
 /** The largest file that JavaScript hashes in a moment, in bytes. */

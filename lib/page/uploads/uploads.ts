@@ -19,7 +19,7 @@ import { isLive } from "../../status/members.ts";
 import { lastPart, listNames } from "../files/names.ts";
 import { ask, choose, whenFree } from "../controls/question.ts";
 import { type Outcome, Route, uploadResumably } from "./resumable_upload.ts";
-import { isAdder, mayChange, placeOfLink } from "../login/rights.ts";
+import { isAdder, mayChange, pathOfLink } from "../login/rights.ts";
 import { readJson } from "../read_json.ts";
 import type { Ring } from "../servers/ring.ts";
 import { withEndingDeploys } from "../trash/ending_deploys.ts";
@@ -75,8 +75,8 @@ export class Uploads {
   #close = find("uploads-close", HTMLButtonElement);
   #again = find("uploads-again", HTMLButtonElement);
   #free = find("uploads-free", HTMLButtonElement);
-  /** The largest place of protected copies, after an upload had no space. */
-  #largest: Promise<ProtectedPlace | undefined> | undefined;
+  /** The path with the largest protected copies, after an upload had no space. */
+  #largest: Promise<ProtectedPath | undefined> | undefined;
   #ring;
   #onDone;
   #route = new Route(() => {
@@ -234,7 +234,7 @@ export class Uploads {
 
   /** The name of a file in the folder that its link opens now. */
   #currentName({ name, pathInLink }: NamedFile): string {
-    const place = placeOfLink(this.#ring.status);
+    const place = pathOfLink(this.#ring.status);
     return place === undefined || pathInLink === undefined ? name : place + pathInLink;
   }
 
@@ -506,12 +506,12 @@ async function makeEmptyFolders(
   return { text: sentences.filter(Boolean).join(" "), hasMade: made > 0 };
 }
 
-/** The deleted files of a place, or its older versions. */
-type ProtectedPlace = NonNullable<Replies["protected.json"]["largest"]>;
+/** The deleted files of a path, or its older versions. */
+type ProtectedPath = NonNullable<Replies["protected.json"]["largest"]>;
 
 /** Asks, and purges the protected last copies that have left no space for an upload. Returns `undefined` if the user declines. */
 async function freeSpace(
-  { place, bytes, areDeleted, upTo }: ProtectedPlace,
+  { place, bytes, areDeleted, upTo }: ProtectedPath,
 ): Promise<{ isDone: true } | { error: string } | undefined> {
   const title = `Delete the ${areDeleted ? "deleted files" : "older versions"} of ${place} for good?`;
   const query = { name: place, "up-to": upTo, ...(!areDeleted && { older: "" }) };

@@ -36,7 +36,7 @@ export interface AccessKey<Path extends string = string> {
   readonly isLink?: true;
   /**
    * For a link: the stamp of a file that its folder had when it was made, or else a later one. Deletions after this
-   * stamp, or after that of the key, can end the link (`lib/server/access/link_ends.ts`).
+   * stamp, or after that of the key, can end the link (`lib/server/access/link_targets.ts`).
    */
   readonly met?: Stamp;
   /**
@@ -59,12 +59,12 @@ export interface AccessKey<Path extends string = string> {
 }
 
 /** The user's choice about GPS positions in a new link: `--hide-places`, `--keep-places`, or neither. */
-export type PlacesChoice = "hide" | "keep" | undefined;
+export type GpsChoice = "hide" | "keep" | undefined;
 
 /** The fields about GPS positions for a new link. A guest who edits a photo would store it without its position. */
-export function placesOfLink(
+export function gpsFieldsOfLink(
   { read = [], write = [], files = [] }: Partial<Pick<AccessKey, "read" | "write" | "files">>,
-  choice: PlacesChoice,
+  choice: GpsChoice,
 ): Pick<AccessKey, "hidesPlaces" | "sendsOthers"> {
   if (choice === "hide") return { hidesPlaces: true };
   const onlyLooks = write.length === 0 && read.length + files.length > 0;
@@ -121,13 +121,13 @@ export function keptPastOf(
 }
 
 /** The file or the folder of a link, as its key has it. */
-export function placeOfLink({ read, write, add = [], files = [] }: Omit<AccessKey, "name" | "nonce">): string {
+export function pathOfLink({ read, write, add = [], files = [] }: Omit<AccessKey, "name" | "nonce">): string {
   return [...read, ...write, ...add, ...files][0] ?? "";
 }
 
-/** The key of a link with the place that the link opens now, if that is known. */
-export function atPlace(key: AccessKey<Name>, place: string | undefined): AccessKey<Name> {
-  if (place === undefined || place === placeOfLink(key)) return key;
+/** The key of a link with the path that the link opens now, if that is known. */
+export function atPath(key: AccessKey<Name>, place: string | undefined): AccessKey<Name> {
+  if (place === undefined || place === pathOfLink(key)) return key;
   const { read, write, add, files } = key;
   const moved = (places: readonly string[]) => places.slice(0, 1).map(() => toName(place));
   return {

@@ -46,7 +46,7 @@ const readComputer = objectOf({
   /** 16 random hexadecimal digits. */
   id: readComputerId,
   joinedAt: readDate,
-  /** The end of the invitation with which it has joined, in seconds since 1970. */
+  /** The expiry of the invitation with which it has joined, in seconds since 1970. */
   invitation: readCount,
   /** The members of the ring when it joined. */
   servers: listOf(readId, membersMax),

@@ -1,8 +1,8 @@
 /**
  * The notes of a link: say that its file or folder is gone, has come back, or has moved
- * (`lib/server/access/link_ends.ts`).
+ * (`lib/server/access/link_targets.ts`).
  *
- * A link has a note for each place that it has opened. The note for the place in its key has a file of its own.
+ * A link has a note for each path that it has opened. The note for the path in its key has a file of its own.
  */
 import { isStamp, type Stamp } from "../../ring/stamp.ts";
 import { ignoring } from "../../runtime/errors.ts";
@@ -20,29 +20,29 @@ export interface LinkNote {
   readonly command?: string | undefined;
   /** The stamp of the last write that has brought its files here. */
   readonly resumed?: Stamp | undefined;
-  /** The stamp at which the owner has given this place to the link. Only the history shows it. */
+  /** The stamp at which the owner has given this path to the link. Only the history shows it. */
   readonly given?: Stamp | undefined;
   /** The earlier ends, each with the write that has undone it. Files from between the two belong to another folder. */
   readonly pauses?: readonly (readonly [ended: Stamp, resumed: Stamp])[] | undefined;
 }
 
-/** The note for a place to which a link has followed its folder. */
+/** The note for a path to which a link has followed its folder. */
 export interface MoveNote extends LinkNote {
   readonly place: string;
   readonly resumed: Stamp;
 }
 
-/** The file with the note for the place in the key of a link. */
+/** The file with the note for the path in the key of a link. */
 export function linkNoteOf(name: string): string {
   return internalNames.linkNotes + name;
 }
 
-/** The file with the notes for its other places, the latest last. */
+/** The file with the notes for its other paths, the latest last. */
 export function moveNotesOf(name: string): string {
   return internalNames.linkMoves + name;
 }
 
-/** The note for the place that a link has reached last; `undefined` if that is the place in its key. */
+/** The note for the path that a link has reached last; `undefined` if that is the path in its key. */
 export function lastMove(first: LinkNote | undefined, moves: readonly MoveNote[]): MoveNote | undefined {
   const last = moves.at(-1);
   return last !== undefined && last.resumed > (first?.resumed ?? "") ? last : undefined;
@@ -72,8 +72,8 @@ export function decodeMoveNotes(text: string, key: Stamp): readonly MoveNote[] {
   const moves: readonly unknown[] = Array.isArray(value.moves) ? value.moves : [];
   return moves.filter(isJsonObject).flatMap((fields) => {
     const [note, { place }] = [noteIn(fields, key), fields];
-    const isPlace = typeof place === "string" && nameError(place.replace(/\/$/, "")) === undefined;
-    return isPlace && note?.resumed !== undefined ? [{ ...note, place, resumed: note.resumed }] : [];
+    const isPath = typeof place === "string" && nameError(place.replace(/\/$/, "")) === undefined;
+    return isPath && note?.resumed !== undefined ? [{ ...note, place, resumed: note.resumed }] : [];
   });
 }
 

@@ -16,7 +16,7 @@ export interface Lock {
 }
 
 /** A lock with the path that it was taken for. */
-export interface PlacedLock extends Lock {
+export interface LockAtPath extends Lock {
   readonly path: string;
 }
 

@@ -15,13 +15,13 @@ const readLogin = objectOf({
   browser: readText,
   /** The IP address from which it has logged in. */
   client: readText,
-  /** When the login began, and when it ends by itself, in milliseconds since 1970. */
+  /** When the login began, and when it expires, in milliseconds since 1970. */
   since: readCount,
   until: readCount,
 }, {
   /** The name of the key; absent for the ring's secret. */
   user: readText,
-  /** The ID of the computer with which it ends. */
+  /** The ID of the computer with which it is revoked. */
   computer: readText,
 });
 

@@ -69,7 +69,7 @@ const table = {
   linkTimes: { prefix: "_ring/notices/link-times/", about: "ring", guard: "fixed" },
   /** Whether the ring is private, its public folders, and its site folder (`privacy.ts`). */
   privacy: { prefix: "_ring/notices/private/", about: "ring" },
-  /** A file for each login, named by its ID (`login_files.ts`). To end the login, delete the file. */
+  /** A file for each login, named by its ID (`login_files.ts`). To revoke the login, delete the file. */
   logins: { prefix: "_ring/notices/logins/", about: "ring", guard: "endable" },
   /** An empty file for each code that was used, and each session that has ended (`lib/web/auth/logins.ts`). */
   usedCodes: { prefix: "_ring/notices/used-codes/", about: "ring", guard: "fixed" },
@@ -90,7 +90,7 @@ const table = {
   /** A file for each deploy of a site, and for each name of a preview (`deploy_records.ts` and `preview_names.ts` there). */
   deployRecords: { prefix: "_ring/notices/deploys/", about: "ring", guard: "fixed" },
   previewNames: { prefix: "_ring/notices/previews/", about: "ring", guard: "fixed" },
-  /** A file for each preview that was withdrawn (`preview_ends.ts` there). */
+  /** A file for each preview that was withdrawn (`preview_revocations.ts` there). */
   previewEnds: { prefix: "_ring/notices/preview-ends/", about: "ring", guard: "fixed" },
   /** A file for each rule with passwords that has changed (`lib/files/access/password_notes.ts`). */
   passwordNotes: { prefix: "_ring/notices/passwords/", about: "ring", guard: "fixed" },

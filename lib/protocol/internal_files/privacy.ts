@@ -5,7 +5,7 @@
  * it:
  *
  * - `all` exists while the ring is private.
- * - A publication, such as `folders/www`, exempts one place. It counts only if it is not older than `all`.
+ * - A publication, such as `folders/www`, exempts one path. It counts only if it is not older than `all`.
  * - `site/www` gives the ring a site folder. Such a ring is private, and publishes only whole top folders. It has the
  *   other two records as well, so a reader of only those finds it closed.
  * - `apart/shop` says that no password of the site folder counts for `shop/`, and `named-only/shop` that only its own
@@ -48,7 +48,7 @@ export function publicationOf(place: string): string {
 }
 
 /** The folder or the file of a publication; `undefined` for other names. */
-export function publishedPlaceOf(name: string): string | undefined {
+export function publishedPathOf(name: string): string | undefined {
   if (name.startsWith(publishedFiles)) return name.slice(publishedFiles.length);
   return name.startsWith(publishedFolders) ? `${name.slice(publishedFolders.length)}/` : undefined;
 }
@@ -80,12 +80,12 @@ export function linesOfMarks(privacy: Privacy, chosen = (_folder: string) => tru
   );
 }
 
-/** Whether a place is a folder at the top of the ring. */
+/** Whether a path is a folder at the top of the ring. */
 export function isTopFolder(place: string): boolean {
   return /^[^/]+\/$/.test(place);
 }
 
-/** The error for a request to open another place in a ring with a site folder. */
+/** The error for a request to open another path in a ring with a site folder. */
 export function onlyTopFolders(place: string): string {
   return `${quoteText(place || "/")} stays private: in a ring with a site folder, only the owner can publish, and ` +
     "only whole top-level folders. To show a file, copy it into the site's folder, or share it with a link";
@@ -101,8 +101,8 @@ export function privacyOf(records: readonly PrivacyRecord[]): Privacy {
   const site = files.flatMap(({ name }) => siteFolderOf(name) ?? []).sort()[0];
   if (all === undefined && site === undefined) return {};
   const counted = files.filter(({ stamp = "" }) => all !== undefined && stamp >= (all.stamp ?? ""));
-  const placesOf = (some: readonly PrivacyRecord[]) => some.flatMap(({ name }) => publishedPlaceOf(name) ?? []);
-  const [published, carried] = [placesOf(counted), placesOf(counted.filter((one) => factOf(one, "turns")))];
+  const pathsOf = (some: readonly PrivacyRecord[]) => some.flatMap(({ name }) => publishedPathOf(name) ?? []);
+  const [published, carried] = [pathsOf(counted), pathsOf(counted.filter((one) => factOf(one, "turns")))];
   const common = { isPrivate: true, ...(carried.length > 0 && { carried }) } as const;
   if (site === undefined) return { ...common, published: published.slice(0, publishedMax) };
   const folders = new Set([site, ...published.filter(isTopFolder)]);
@@ -187,8 +187,8 @@ export function isPublishedAlone({ published = [] }: Privacy, name: string): boo
 }
 
 /**
- * The lines of a change that the ring's privacy needs when a place gets a permission. The empty place is the whole
- * ring. The server itself ends the publications in a place that is closed.
+ * The lines of a change that the ring's privacy needs when a path gets a permission. The empty path is the whole
+ * ring. The server itself ends the publications in a path that is closed.
  */
 export function privacyLines(privacy: Privacy, place: string, acl: Acl): readonly ListedFile[] {
   if (place === "") {
@@ -198,7 +198,7 @@ export function privacyLines(privacy: Privacy, place: string, acl: Acl): readonl
   return acl === "private" || isPublished(privacy, place) ? [] : [emptyFile(publicationOf(place))];
 }
 
-/** The lines that end the publications of these places, and of all that is in them. */
+/** The lines that end the publications of these paths, and of all that is in them. */
 export function endingLines({ published = [] }: Privacy, closed: readonly string[]): readonly ListedFile[] {
   const places = closed.map(toName);
   return published.filter((name) => places.some((place) => isWithin(name, place))).map((name) => ({
@@ -218,7 +218,7 @@ export function linesOfPrivacy(privacy: Privacy): readonly ListedFile[] {
 /** Whether a line of a change sets the ring's privacy. */
 export function isPrivacyLine({ name, sha256 = emptySha256 }: ListedFile): boolean {
   return name.startsWith(internalNames.privacy) && sha256 === emptySha256 &&
-    (name === privateRingName || (publishedPlaceOf(name) ?? siteFolderOf(name)) !== undefined || isSiteMark(name));
+    (name === privateRingName || (publishedPathOf(name) ?? siteFolderOf(name)) !== undefined || isSiteMark(name));
 }
 
 export function isSiteMark(name: string): boolean {

@@ -146,7 +146,7 @@ export function isFolderName(name: string): boolean {
 }
 
 /**
- * Whether a name is that of a place, or is in it. A place is a file, a folder with a slash at its end, or empty for all
+ * Whether a name is that of a path, or is in it. A path is a file, a folder with a slash at its end, or empty for all
  * files.
  */
 export function isWithin(name: string, place: string): boolean {

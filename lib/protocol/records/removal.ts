@@ -1,4 +1,4 @@
-/** The fact `removes`, with which a client says what it deletes. `lib/files/versions/place_end.ts` reads it. */
+/** The fact `removes`, with which a client says what it deletes. `lib/files/versions/path_removal.ts` reads it. */
 import { withFacts } from "./facts.ts";
 import { foldersOf } from "./name.ts";
 

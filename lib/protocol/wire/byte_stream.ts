@@ -41,7 +41,7 @@ export class StalledError extends ConnectionError {
   }
 }
 
-/** The largest write, in bytes. Large bodies are written in pieces, which shows that the connection has not stalled. */
+/** The largest write, in bytes. Large bodies are written in chunks, which shows that the connection has not stalled. */
 const writeBytesMax = 64 * 1024;
 
 /** Adapts a Node socket to {@linkcode ByteStream}. Keeps the bytes of at most one read in memory. */

@@ -116,7 +116,9 @@ export type AccessRow = ReturnType<typeof readAccessRow>;
 const readAccessRow = objectOf({
   /** `secret` is a client that uses the secret itself. */
   kind: oneOf(["server", "computer", "login", "key", "link", "preview", "invitation", "secret"]),
-  /** The name that `end` takes; the IP address of a client with the secret; an invitation's end; a preview's folder. */
+  /**
+   * The name that `end` takes; the IP address of a client with the secret; an invitation's expiry; a preview's folder.
+   */
   name: readError,
   /** For people: the address, the browser, the program, or the rights. */
   detail: readError,
@@ -128,7 +130,7 @@ const readAccessRow = objectOf({
   madeAt: readDate,
   /** A time on the day of its last use. */
   usedAt: readDate,
-  /** When a login or a preview ends by itself. */
+  /** When a login or a preview expires. */
   endsAt: readDate,
   /** It is the computer or the login of the client that asks. */
   isOwn: readTrue,
@@ -138,7 +140,7 @@ const readAccessRow = objectOf({
 export type AccessList = ReturnType<typeof readAccessList>;
 const readAccessList = objectOf({ rows: listOf(readAccessRow, accessRowsMax), limits: listOf(readError, linesMax) });
 
-/** A computer that has not ended. `usedAt` is on the day of its last use. */
+/** A computer that is not revoked. `usedAt` is on the day of its last use. */
 export type ListedComputer = ReturnType<typeof readListedComputer>;
 const readListedComputer = objectOf({ name: readComputerName, joinedAt: readDate, usedAt: readDate });
 

@@ -613,7 +613,7 @@ export class SendQueue {
   }
 }
 
-/** Joins adjacent frames into pieces of at most `writeBytesMax` bytes. Bodies stay as they are. */
+/** Joins adjacent frames into chunks of at most `writeBytesMax` bytes. Bodies stay as they are. */
 function* gather(items: readonly Item[]): Generator<Item> {
   let pieces: Uint8Array[] = [];
   let bytes = 0;

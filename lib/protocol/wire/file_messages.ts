@@ -40,11 +40,11 @@ import { quoteText } from "../records/name.ts";
 import { readUnreached } from "../unreached.ts";
 import { codeFields, errorFields } from "./code_fields.ts";
 import { inCommand } from "./history_messages.ts";
-import { readPatch } from "./piece_messages.ts";
+import { readPatch } from "./chunk_messages.ts";
 import { ProtocolError } from "./protocol_error.ts";
 
 /** How many `places` a deploy can name. */
-export const deployPlacesMax = 16;
+export const deployPathsMax = 16;
 
 /** A deploy: a change that makes a folder of the ring equal to a local one. */
 export type Deploy = ReturnType<typeof readDeploy>;
@@ -57,7 +57,7 @@ const readDeploy = objectOf({
    */
   since: emptyOr(readStamp),
   /** The folders or files in `folder` that it changes, as in a move. */
-  places: listOf(textUpTo(nameBytesMax), deployPlacesMax),
+  places: listOf(textUpTo(nameBytesMax), deployPathsMax),
   label: readDeployLabel,
   /** It deletes nothing, so the folder does not become equal to the local one. Such a deploy gets no record. */
   keeps: readTrue,
@@ -98,7 +98,7 @@ export const fileRequests = {
   GET: objectOf({ item: readName }, {
     /** Gets the version with this stamp instead of the current one. */
     stamp: readStamp,
-    /** The client will READ only the pieces of a large file that it lacks. */
+    /** The client will READ only the chunks of a large file that it lacks. */
     brief: readTrue,
     /** For the list of a preview: the server gets it from another one if it lacks it. */
     anywhere: readTrue,
@@ -153,7 +153,7 @@ export const fileRequests = {
   }),
   /** Makes the change of a preview. */
   PUBLISH: objectOf({ list: readListStart }, inCommand),
-  /** Ends a preview, and the earlier ones of its name. */
+  /** Revokes a preview, and the earlier ones of its name. */
   WITHDRAW: objectOf({ list: readListStart }, inCommand),
   /** Ends the share links in a folder, as another folder is about to get its name. `item` has no slash at its end. */
   REPLACED: objectOf({ item: readName }, inCommand),

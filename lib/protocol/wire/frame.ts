@@ -34,7 +34,7 @@ export const jsonDepthMax = 16;
 /** Bytes of the length before each frame. */
 const lengthBytes = 4;
 
-/** The first memory for an object that arrives in pieces, in bytes; it doubles as needed. */
+/** The first memory for an object that arrives in chunks, in bytes; it doubles as needed. */
 const partialBytesMin = 1024;
 
 /** A parsed JSON object. Read only known fields, and only own ones (`Object.hasOwn`). */

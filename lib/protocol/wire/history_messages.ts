@@ -61,13 +61,13 @@ export const inCommand = {
 };
 
 /** Reads where a page of a plan ends: a name, or a stamp and a name. Empty for the first page. */
-const readPlanPlace = textUpTo(nameBytesMax + 64);
+const readPlanCursor = textUpTo(nameBytesMax + 64);
 
 /** Asks which steps undo a command. */
 const readUndo = objectOf({
   /** The ID of the command, or its first digits; empty for the newest command of this client. */
   undo: textThat(isCommandIdStart, "the ID of a command, or its beginning"),
-  after: readPlanPlace,
+  after: readPlanCursor,
 }, {
   /** Gets only the steps that are `lost`: so a client finds out quickly whether an undo would bring everything back. */
   lost: readTrue,
@@ -76,7 +76,7 @@ const readUndo = objectOf({
 });
 
 /** Asks which steps bring the files that start with `prefix` back to the time `at`. */
-const readRestore = objectOf({ prefix: textUpTo(nameBytesMax), at: readDate, after: readPlanPlace }, {
+const readRestore = objectOf({ prefix: textUpTo(nameBytesMax), at: readDate, after: readPlanCursor }, {
   /** The client also takes a plan with files whose version of that time is `lost`. Otherwise that is refused. */
   partial: readTrue,
   /** The plan for a single SQLite database should also have the steps for its logs. */
@@ -207,7 +207,7 @@ export const historyAnswers = {
   }),
   /** The status is 404 if there is no such command, 409 if several match, 410 if the versions are not kept any more. */
   PLAN: objectOf({ status: oneOf([200, 404, 409, 410]), steps: listOf(readStep, pageRecordsMax) }, {
-    next: readPlanPlace,
+    next: readPlanCursor,
     /** The ID of the command that the steps undo. */
     command: readCommandId,
     /** The writes of that command for which this page has the steps. */

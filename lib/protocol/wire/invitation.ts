@@ -2,7 +2,7 @@
  * Invitations let machines join a ring for a limited time.
  *
  *     203.0.113.7/k3v8…   the address of a server, a slash, and 36 characters that contain:
- *     END      32 bits    the end of the invitation, in seconds since 1970
+ *     END      32 bits    the expiry of the invitation, in seconds since 1970
  *     KEY     128 bits    the beginning of the HMAC-SHA-256 of END with the ring's secret
  *     CHECK    20 bits    of the SHA-256 of everything before it, address included: detects typing errors
  *
@@ -26,7 +26,7 @@ const characters = "0123456789abcdefghjkmnpqrstvwxyz";
 /** A parsed invitation. */
 export interface Invitation {
   readonly address: Address;
-  /** When the invitation ends, in seconds since 1970. */
+  /** When the invitation expires, in seconds since 1970. */
   readonly end: number;
   readonly key: Secret;
 }
@@ -36,8 +36,10 @@ export class InvitationError extends Error {
   override readonly name = "InvitationError";
 }
 
-/** The end of an invitation that is valid until a time in milliseconds: an even second. Computers use the odd ones. */
-export function invitationEnd(until: number): number {
+/**
+ * The expiry of an invitation that is valid until a time in milliseconds: an even second. Computers use the odd ones.
+ */
+export function invitationExpiry(until: number): number {
   return 2 * Math.ceil(until / 2000);
 }
 
@@ -46,8 +48,8 @@ export function invitingForComputers(secret: Secret): Secret {
   return secret.map((one) => one.prove("ring invitation of a computer", []));
 }
 
-/** Whether a computer may have made the invitation with this end. */
-export function isEndOfComputer(end: number): boolean {
+/** Whether a computer may have made the invitation with this expiry. */
+export function isExpiryOfComputer(end: number): boolean {
   return end % 2 === 1;
 }
 
@@ -117,7 +119,7 @@ export function parseKeyInvitation(text: string): KeyInvitation | undefined {
 /**
  * Explains why an invitation is not accepted; `undefined` if it is still valid.
  *
- * @param end When the invitation ends, in seconds since 1970.
+ * @param end When the invitation expires, in seconds since 1970.
  * @param now The current time, in milliseconds since 1970.
  */
 export function invitationFault(end: number, now: number): string | undefined {
@@ -131,12 +133,12 @@ function textOf(time: number): string {
   return new Date(time).toISOString().slice(0, 16).replace("T", " ");
 }
 
-/** The key of all invitations that end at `end`. */
+/** The key of all invitations that expire at `end`. */
 export function invitationKey(secret: Secret, end: number): Secret {
   return secret.map((one) => keyOf(one, end));
 }
 
-/** The key of an invitation that ends at `end`, in hexadecimal digits. */
+/** The key of an invitation that expires at `end`, in hexadecimal digits. */
 function keyOf(secret: Secret, end: number): string {
   return secret.prove("ring invitation", [String(end)]).slice(0, 2 * keyBytes);
 }

@@ -18,7 +18,7 @@ const ticketPattern = /^([A-Za-z][\w-]{0,31})\.(?:([\w-]*)\.)?([\w-]*)$/;
 export interface LinkTicket {
   /** The name of the link. */
   readonly name: string;
-  /** The name of one file, without the place of the link at its beginning: the link may move. */
+  /** The name of one file, without the path of the link at its beginning: the link may move. */
   readonly part: string | undefined;
   readonly proof: string;
 }

@@ -28,7 +28,7 @@ export const watchMsMax = 10_000;
 
 const readHashes = listOf(readDigest, packedFilesMax);
 
-/** A place in the search for the files that a link holds back: a number and a name. */
+/** A position in the search for the files that a link holds back: a number and a name. */
 const readSearchCursor = textUpTo(nameBytesMax + 16);
 
 const readListOptions = objectOf({}, {
@@ -83,7 +83,7 @@ export const listRequests = {
   }),
 };
 
-const readPlaces = listOf(textUpTo(nameBytesMax + 1), 2 * pageRecordsMax);
+const readPaths = listOf(textUpTo(nameBytesMax + 1), 2 * pageRecordsMax);
 
 /** The visitors who can read a file: all, those with a password of a `_headers`, or none. */
 export type Visitors = ReturnType<typeof readVisitors>;
@@ -91,7 +91,7 @@ const readVisitors = oneOf(["everybody", "password", "nobody"]);
 
 /** A link or a key with its name for people, and the files and folders that it reads. */
 export type ReachingKey = ReturnType<typeof readReachingKey>;
-const readReachingKey = objectOf({ name: textUpTo(nameBytesMax), places: readPlaces }, { isLink: readTrue });
+const readReachingKey = objectOf({ name: textUpTo(nameBytesMax), places: readPaths }, { isLink: readTrue });
 
 /** The readers of a page of files. */
 export type ListedReaders = ReturnType<typeof readListedReaders>;
@@ -119,7 +119,7 @@ export const listAnswers = {
      * is in one. On the first page, also folders that are deleted. Passwords do not count if the `_headers` with them
      * is below `prefix`, too, and the client has the secret.
      */
-    private: readPlaces,
+    private: readPaths,
     /** The hashes of files of this page whose content no live server has stored, as far as this server knows. */
     lost: listOf(readDigest, pageRecordsMax),
     /** With `withHabits`, if the test has succeeded. */
@@ -127,11 +127,11 @@ export const listAnswers = {
     /** With `withReaders`, if the server can find that out now. */
     readers: readListedReaders,
     /** With `withExposed`: the folders of public repositories of restic, and the public states of Terraform. */
-    exposed: readPlaces,
+    exposed: readPaths,
     /** With `withAudiences`, if the server can find them now. */
     audiences: listOf(objectOf({ place: textUpTo(nameBytesMax + 1), audience: oneOf(audienceKinds) }), pageRecordsMax),
     /** With `withHeldBack`, if the server can list the files now. */
-    heldBack: objectOf({ names: readPlaces, unread: readCount }, { next: readSearchCursor }),
+    heldBack: objectOf({ names: readPaths, unread: readCount }, { next: readSearchCursor }),
   }),
   /** The contents follow in the order of the request, without the `missing` ones. They have `size` bytes in all. */
   BODIES: objectOf({ status, size: readBodySize, missing: readHashes }),

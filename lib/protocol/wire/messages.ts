@@ -27,7 +27,7 @@ import {
   type MemberMessage,
   type Page,
   pageDigestsMax,
-  placesMax,
+  pathsMax,
   visitsMax,
 } from "../../ring/message.ts";
 import { packBytesMax } from "../../ring/pack.ts";
@@ -151,7 +151,7 @@ const memberTable: Readonly<Record<MemberMessage["type"], Reader<MemberMessage>>
   }, {
     bodies: readTrue,
     due: readTrue,
-    within: objectOf({ places: listOf(textUpTo(nameBytesMax), placesMax), pages: listOf(readDigest, pageDigestsMax) }),
+    within: objectOf({ places: listOf(textUpTo(nameBytesMax), pathsMax), pages: listOf(readDigest, pageDigestsMax) }),
   }),
   PAGE: objectOf({ type: oneOf(["PAGE"]), ...envelope, sequence: readCount, records: readRecords }, {
     next: readName,

@@ -2,7 +2,7 @@
  * Tokens: texts by which a server recognizes a browser that has sent the ring's secret before.
  *
  * Each has a time of expiry, a nonce, and an HMAC with the ring's secret, so every server can verify it. Whether its
- * login was ended is decided in `lib/web/auth/logins.ts`. There are four kinds:
+ * login was revoked is decided in `lib/web/auth/logins.ts`. There are four kinds:
  *
  * - A session is in a cookie (RFC 6265). A browser gets it when its user logs in.
  * - A ticket is in a URL. A page gets it with the status of its server, and uses it to listen to the events of the
@@ -184,7 +184,9 @@ export function makeLoginUrl(secret: Secret, web: string): string {
   return `${new URL(makeLoginReference(secret), web)}`;
 }
 
-/** The same URL as a reference, relative to the root of a server. The login ends with the `computer` of this ID. */
+/**
+ * The same URL as a reference, relative to the root of a server. The login is revoked with the `computer` of this ID.
+ */
 export function makeLoginReference(secret: Secret, computer = ""): string {
   const pass = makeToken(secret, { purpose: "ring pass", seconds: codeSeconds, nonce: makeNonce() + computer });
   // The log of requests hides the value of a `ticket`.
@@ -225,7 +227,7 @@ export function loginIdOf({ nonce }: Pick<Token, "nonce">): string | undefined {
   return nonce.slice(storedMark.length, storedMark.length + loginIdDigits);
 }
 
-/** The ID of the computer with which a token ends, if there is one. */
+/** The ID of the computer with which a token is revoked, if there is one. */
 export function computerOf({ nonce }: Pick<Token, "nonce">): string | undefined {
   return nonce.slice(32) || undefined;
 }

@@ -16,15 +16,15 @@ import {
 } from "../field.ts";
 import { inCommand, readCommandId } from "./history_messages.ts";
 
-const readPlace = textUpTo(nameBytesMax);
+const readPath = textUpTo(nameBytesMax);
 
 /** A page of the trash. */
 export type TrashQuery = ObjectOf<typeof query>;
 const query = {
   /** A file, a folder with a slash at its end, or empty for all files. A database counts together with its logs. */
-  prefix: readPlace,
+  prefix: readPath,
   /** The `next` of the page before; empty for the first page. */
-  after: readPlace,
+  after: readPath,
 };
 
 export const trashRequests = {
@@ -58,7 +58,7 @@ const readDeleted = objectOf({
   /** It would change how other files in its folder are served, and so comes back only by name. */
   onlyByName: readTrue,
   /** Its outermost folder below the `prefix` that was deleted with it, or has no files now. */
-  folder: readPlace,
+  folder: readPath,
 });
 
 /** A name whose versions are purged, with the `stamp` of its tombstone and the `size` of its last content. */
@@ -78,7 +78,7 @@ export const trashAnswers = {
     others: listOf(readDeleted, pageBytesMax),
     /** The markers of the deleted empty folders. A restore brings them back like `files`. */
     folders: listOf(readDeleted, pageRecordsMax),
-    next: readPlace,
+    next: readPath,
   }),
   EMPTY: objectOf({
     status: oneOf([200]),
@@ -86,7 +86,7 @@ export const trashAnswers = {
     /** The names that keep their versions: another file needs them, or the name is too long for a mark. */
     skipped: listOf(readName, pageBytesMax),
   }, {
-    next: readPlace,
+    next: readPath,
     /** The deleted empty folders that leave the trash, by their markers. */
     folders: listOf(readPurged, pageRecordsMax),
     /** The IDs of the deploys that had one of these versions, and so cannot be made live without it. */

@@ -39,7 +39,7 @@ export class DueRecords extends DueSet {
   }
 
   /**
-   * Whether an unconfirmed record closes something: it deletes or replaces content, or ends an access. A new `_headers`
+   * Whether an unconfirmed record closes something: it deletes or replaces content, or revokes access. A new `_headers`
    * may close and open, so the shell applies the confirmed one, too.
    */
   protected counts({ name, deleted, size }: FileRecord, before: FileRecord | undefined): boolean {

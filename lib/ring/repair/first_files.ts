@@ -1,6 +1,6 @@
 /**
  * First files: the files that a joining server lists before it pulls all others, because visitors need them. The shell
- * names their places: the permissions and the published folders.
+ * names their paths: the permissions and the published folders.
  *
  * After that first round the server knows the newest record of each: it is stored, or due (`due_records.ts`). So it
  * answers for these files as if it were alive, whatever other files it lacks. This ends when it may have missed a write
@@ -88,7 +88,7 @@ export class FirstFiles {
     return this.#lapses;
   }
 
-  /** Sets the places. A joining server may have missed writes to a new one. */
+  /** Sets the paths. A joining server may have missed writes to a new one. */
   choose({ places, closing = [], isNew = false }: Extract<Input, { type: "first" }>): void {
     this.isServerNew = isNew;
     this.#closing = closing;
@@ -99,7 +99,7 @@ export class FirstFiles {
     this.#parts.repair.requireFirstRound({ isWider });
   }
 
-  /** Whether a file, or a folder with all its files, is in one of the places. */
+  /** Whether a file, or a folder with all its files, is in one of the paths. */
   has(name: string): boolean {
     for (let end = name.indexOf("/"); end !== -1; end = name.indexOf("/", end + 1)) {
       if (this.#places.has(name.slice(0, end + 1))) return true;
@@ -107,7 +107,7 @@ export class FirstFiles {
     return this.#places.has(name);
   }
 
-  /** Whether a file ends an access when it is written, and not when it is deleted. */
+  /** Whether a file revokes access when it is written, and not when it is deleted. */
   isClosing(name: string): boolean {
     return this.#closing.some((prefix) => name.startsWith(prefix));
   }

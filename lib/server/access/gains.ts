@@ -4,18 +4,18 @@ import { listKeys } from "../../files/access/links.ts";
 import { findProtection } from "../../files/access/listed_readers.ts";
 import { SiteRules } from "../../files/access/site_rules.ts";
 import type { Files, NamedChange } from "../../files/backend.ts";
-import { sourcesOf } from "../../files/place_move.ts";
+import { sourcesOf } from "../../files/path_move.ts";
 import type { KeyRights } from "../../files/key_rights.ts";
 import { earlierVersions } from "../../files/versions/earlier_names.ts";
 import type { Share } from "../../protocol/http_replies.ts";
 import { factOf } from "../../protocol/records/facts.ts";
-import { isHiddenFromGuests } from "../../file_kinds/secret_places.ts";
+import { isHiddenFromGuests } from "../../file_kinds/secret_paths.ts";
 import { foldersAbove, isInternalFile, isWithin, toName } from "../../protocol/records/name.ts";
 import { type Gain, gainedNamesMax, gainsMax } from "../../protocol/wire/judge_messages.ts";
 import { stampMillis } from "../../ring/stamp.ts";
 import { forEachInTurns, Turns } from "../../runtime/turn.ts";
 import { compareStamps } from "../../storage/versions/version_rules.ts";
-import type { LinkEnds } from "./link_ends.ts";
+import type { LinkTargets } from "./link_targets.ts";
 
 /** The most bytes of the names in all gains: the rest of a verdict may almost fill a frame. */
 const namesBytesMax = 20_000;
@@ -36,27 +36,31 @@ interface Arrival {
   readonly isRevert?: boolean;
 }
 
-/** A link or a key, with the places that it opens now, after the change, and before it has moved. */
+/** A link or a key, with the paths that it opens now, after the change, and before it has moved. */
 type Reader = Share & Readonly<Record<"now" | "after" | "former", readonly string[]>>;
 
 /** The gains of a change. A client with a `key` gets them as one, and only for the files that it may write. */
 export async function findGains(
   files: readonly NamedChange[],
-  { backend, links, key }: { readonly backend: Files; readonly links: LinkEnds; readonly key: KeyRights | undefined },
+  { backend, links, key }: {
+    readonly backend: Files;
+    readonly links: LinkTargets;
+    readonly key: KeyRights | undefined;
+  },
 ): Promise<readonly Gain[]> {
   if (key?.isLink || !files.some((line) => line.moved || line.source || factOf(line, "restores"))) return [];
-  const byPlace = new Map<string, Reader[]>();
+  const byPath = new Map<string, Reader[]>();
   for (const reader of await listReaders(files, { backend, links })) {
-    for (const place of reader.after) byPlace.getOrInsert(place, []).push(reader);
+    for (const place of reader.after) byPath.getOrInsert(place, []).push(reader);
   }
   /** For each name: whether the file was deleted or replaced before the link was made. */
   const gained = new Map<Reader | undefined, Map<string, boolean>>();
   const [rules, turns] = [new SiteRules(backend), new Turns()];
-  for (const arrival of byPlace.size === 0 ? [] : await findArrivals(files, backend)) {
+  for (const arrival of byPath.size === 0 ? [] : await findArrivals(files, backend)) {
     const { name, sources, earlier = name } = arrival;
     if (turns.isOver) await turns.share();
     if (key !== undefined && ![name, earlier, ...sources].every((one) => key.mayWrite(one))) continue;
-    for (const reader of ["", ...foldersAbove(name), name].flatMap((place) => byPlace.get(place) ?? [])) {
+    for (const reader of ["", ...foldersAbove(name), name].flatMap((place) => byPath.get(place) ?? [])) {
       if (!isNewFor(reader, arrival)) continue;
       // The key of a deploy learns nothing from a file of the site.
       if (!reader.isLink && backend.privacy.now.site && !await findProtection(name, { backend, rules })) continue;
@@ -73,7 +77,7 @@ export async function findGains(
 /** The links that work or may come back, and the keys. One that reads all files gains none. */
 async function listReaders(
   files: readonly NamedChange[],
-  { backend, links }: { readonly backend: Files; readonly links: LinkEnds },
+  { backend, links }: { readonly backend: Files; readonly links: LinkTargets },
 ): Promise<readonly Reader[]> {
   const { shares = [], ended = [] } = await listKeys(backend, { isWhole: true }) ?? {};
   if (shares.length + ended.length === 0) return [];
@@ -123,7 +127,7 @@ async function findArrivals(files: readonly NamedChange[], backend: Files): Prom
   return arrivals;
 }
 
-/** Whether a version had ended when a link was made, or was given its place. */
+/** Whether a version had ended when a link was made, or was given its path. */
 function isBefore({ isLink, made, given = made }: Reader, { endedAt = Infinity }: Arrival): boolean {
   return isLink === true && endedAt <= given;
 }

@@ -1,6 +1,6 @@
 /**
  * Late uploads: files that guests add to a folder while it is being renamed. The client that renames it has listed the
- * folder before, so its change leaves them behind. They follow with the link (`link_ends.ts`), in the same command.
+ * folder before, so its change leaves them behind. They follow with the link (`link_targets.ts`), in the same command.
  */
 import type { Files } from "../../files/backend.ts";
 import { type ClientFile, isInRing } from "../../files/client_file.ts";

@@ -1,4 +1,4 @@
-/** A permission that is damaged on all servers may have been private. So its place is closed, and the owner is told. */
+/** A permission that is damaged on all servers may have been private. So its path is closed, and the owner is told. */
 import type { Files } from "../../files/backend.ts";
 import { receiveBytes } from "../../files/file_request.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
@@ -9,7 +9,7 @@ import { logger } from "../../runtime/log.ts";
 const log = logger("server");
 
 /** Writes the permission of a folder or of the ring again, as private. Does nothing for the names of other records. */
-export async function closeLostPlace(backend: Files, name: string): Promise<void> {
+export async function closeLostPath(backend: Files, name: string): Promise<void> {
   const place = name === privateRingName ? "/" : placeOf(name);
   if (!place?.endsWith("/")) return;
   const put = await receiveBytes(backend, name);

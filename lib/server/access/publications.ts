@@ -10,7 +10,7 @@
  * | one of these for the site folder, a domain's folder, or a mount     | stays with the name       |
  * | files are deleted, even all; or a copy replaces the folder          | stays                     |
  *
- * The fact `removes` tells the deletion of a folder from that of its files (`lib/files/versions/place_end.ts`). An empty
+ * The fact `removes` tells the deletion of a folder from that of its files (`lib/files/versions/path_removal.ts`). An empty
  * folder is deleted with its marker. A mirror may not say what it removes, but it marks an emptied folder that stays.
  *
  * A name is published only if that shows no file to anybody who could not read it before. Otherwise the change is made
@@ -29,7 +29,7 @@ import { currentRequester } from "../../files/client_changes.ts";
 import { type ClientFile, isInRing } from "../../files/client_file.ts";
 import { searchedForms } from "../../files/file_request.ts";
 import { lastNameOf } from "../../files/history/recorded_moves.ts";
-import { Moves } from "../../files/place_move.ts";
+import { Moves } from "../../files/path_move.ts";
 import { withPrivacy } from "../../files/view.ts";
 import { unlessUnlisted, walk } from "../../files/walk.ts";
 import { listedFilesMax } from "../../protocol/change_list.ts";
@@ -43,7 +43,7 @@ import {
   privateRingName,
   publicationOf,
   publishedMax,
-  publishedPlaceOf,
+  publishedPathOf,
 } from "../../protocol/internal_files/privacy.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import { foldersAbove, isHeadersFile, isWithin, quoteText, withName } from "../../protocol/records/name.ts";
@@ -137,7 +137,7 @@ class Plan {
     const backend = this.#backend;
     const published = backend.privacy.now.published?.filter((place) => place.endsWith("/")) ?? [];
     for (const record of (await backend.list(privacyQuery) ?? []).filter(isInRing)) {
-      const folder = publishedPlaceOf(record.name);
+      const folder = publishedPathOf(record.name);
       if (folder?.endsWith("/")) this.#pasts.set(folder, new PublicationPast(folder, record));
     }
     for (const folder of published) this.#pasts.set(folder, this.#pastOf(folder));

@@ -11,7 +11,7 @@ import {
   onlyTopFolders,
   privacyAfter,
   privateRingName,
-  publishedPlaceOf,
+  publishedPathOf,
   rootSiteName,
   siteFolderOf,
 } from "../../protocol/internal_files/privacy.ts";
@@ -44,7 +44,7 @@ export function findSiteRefusal(before: Privacy, lines: readonly ListedFile[]): 
   if (site === undefined) return undefined;
   const isNew = site !== before.site;
   for (const { name, sha256 } of lines) {
-    const [named, published] = [siteFolderOf(name), publishedPlaceOf(name)];
+    const [named, published] = [siteFolderOf(name), publishedPathOf(name)];
     if (named !== undefined && before.site !== undefined && named !== before.site) {
       return refuse(`The site of this ring is ${before.site} already: to change that, first run \`ring site --off\``);
     }

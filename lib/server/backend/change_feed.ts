@@ -111,7 +111,7 @@ export class ChangeFeed {
     this.#changed.resolve();
   }
 
-  /** The place after the last name. */
+  /** The position after the last name. */
   get #end(): number {
     return this.#dropped + this.#names.length;
   }

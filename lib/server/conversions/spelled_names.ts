@@ -13,7 +13,7 @@ import { sendChange } from "../../files/change.ts";
 import { lineOfRecord } from "../../protocol/change_list.ts";
 import { factOf, type Facts, withFacts } from "../../protocol/records/facts.ts";
 import { foldersAbove, isInternalFile, isLongerThan, isName, quotePath, toName } from "../../protocol/records/name.ts";
-import { isHiddenFromGuests } from "../../file_kinds/secret_places.ts";
+import { isHiddenFromGuests } from "../../file_kinds/secret_paths.ts";
 import type { ListedFile } from "../../protocol/requests.ts";
 import { type FileRecord, nameBytesMax } from "../../ring/file_record.ts";
 import { logger } from "../../runtime/log.ts";

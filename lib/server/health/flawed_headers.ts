@@ -57,7 +57,7 @@ export class FlawedHeaders {
     return files;
   }
 
-  /** The names of all `_headers` in and above the public places. Some are repeated, or do not exist. */
+  /** The names of all `_headers` in and above the public paths. Some are repeated, or do not exist. */
   async *#search(): AsyncGenerator<string, void, void> {
     const { isPrivate, published = [] } = this.#backend.privacy.now;
     yield* published.flatMap((place) => ["", ...foldersAbove(place)]).map((folder) => folder + headersName);

@@ -40,7 +40,7 @@ export class LockedFiles {
     const [backend, found] = [this.#backend, new Map<string, FileRecord>()];
     const rules = new SiteRules(backend);
     for (const { folder, path, headers } of decodeNotes(backend.server.passwordNotes)) {
-      const prefix = folder + (headers.passwordPlaces[0] ?? "");
+      const prefix = folder + (headers.passwordPaths[0] ?? "");
       if ((await rules.pathsIn(folder)).closed.has(path) || !backend.folderOf(prefix).hasRecords) continue;
       // The start page of a folder may lie beside it.
       for (const start of prefix.endsWith("/") ? [prefix, pageBeside(prefix)] : [prefix]) {

@@ -170,7 +170,7 @@ export class RingPort {
   }
 
   /**
-   * Closes connections whose handshake takes too long, those that have been idle for long, and those of ended
+   * Closes connections whose handshake takes too long, those that have been idle for long, and those of revoked
    * computers.
    */
   #closeSilent(): void {

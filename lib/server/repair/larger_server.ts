@@ -6,7 +6,7 @@
  * 2. Another server takes them over if it has all versions, protects them, and has more free space than this one would
  *    have without them. It also has to be larger, or as large with a greater ID: so no two rely on each other.
  * 3. After it has evicted a last copy, this server sends undos and restores to the larger one
- *    (`lib/protocol/wire/stand_ins.ts`).
+ *    (`lib/protocol/wire/proxies.ts`).
  */
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import type { Address } from "../../ring/address.ts";
@@ -74,7 +74,7 @@ export class LargerServer implements Job {
   }
 
   /** The address of the larger server, if it is alive, and has last copies that this one has evicted. */
-  get standIn(): Address | undefined {
+  get proxy(): Address | undefined {
     const { lastAt = 0 } = this.#options.store.removals.lastCopies ?? {};
     return lastAt > Date.now() - lastCopyMs ? this.#known?.address : undefined;
   }

@@ -4,7 +4,7 @@ import { RingPrivacy } from "../../files/access/ring_privacy.ts";
 import { History } from "../../files/history/history.ts";
 import { ComputerKeeper } from "../access/computers/computer_keeper.ts";
 import { MirrorKeeper } from "../access/computers/mirror_keeper.ts";
-import { LinkEnds } from "../access/link_ends.ts";
+import { LinkTargets } from "../access/link_targets.ts";
 import { MarkedFiles } from "../access/marked_files.ts";
 import { PrivacyKeeper } from "../access/privacy_keeper.ts";
 import { Publications } from "../access/publications.ts";
@@ -69,7 +69,7 @@ export function buildBackend(opened: Opened, lower: LowerParts): BackendParts {
   const flags = { hasPrivateFlag: isPrivate, siteFlag: site, defaultSite: options.defaultSite, domains: ownDomains };
   const privacyKeeper = new PrivacyKeeper(backend, { ...lower, ...flags, privacy, notes, marks });
   const permissions = new KeptPermissions(backend, { hasSecret: secrets !== undefined });
-  const links = new LinkEnds(backend, driver);
+  const links = new LinkTargets(backend, driver);
   const objects = new ObjectIndex(backend);
   const publications = new Publications(backend, sites);
   const rules = { permissions, publications, links, objects, revocations: new Revocations(backend, lower) };

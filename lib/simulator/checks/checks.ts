@@ -286,7 +286,7 @@ export class Checks {
     if (status === 404) this.coverage.assertAllLooked(server, answering);
     this.conditions.handleAnswer(server, answering);
     this.changes.handleAnswer(server, answering);
-    if (this.#world.sitePlaces.length > 0) this.heard.handleAnswer(server, answering);
+    if (this.#world.sitePaths.length > 0) this.heard.handleAnswer(server, answering);
     if (this.#world.privateNames.length > 0) this.named.handleAnswer(server, answering);
     if (isOfChange(ask.item)) return;
     if (type === "GET" || status === 404) this.history.handleRead(server, answering);

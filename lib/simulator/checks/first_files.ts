@@ -74,8 +74,8 @@ export class FirstFileChecks {
 
   /** Whether a step shows that a process may have missed a write to a first file. */
   #hasReason(process: Process, { input, before }: { input: Input; before: BeforeStep }): boolean {
-    const { now, firstPlaces } = this.#world;
-    const isFirst = (name: string) => firstPlaces.includes(name);
+    const { now, firstPaths } = this.#world;
+    const isFirst = (name: string) => firstPaths.includes(name);
     // The creator of a change may learn only from its timeout that others have it.
     const hasFailed = now - this.#accountOf(process).unreadAt <= writeMovingMsMax;
     const known = new Set(before.members.filter(isLive).map(({ id }) => id));

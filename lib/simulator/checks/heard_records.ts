@@ -111,7 +111,7 @@ export class HeardRecords {
   }
 
   #note(disk: Disk, { record, isConfirmed }: Omit<Heard, "at">): void {
-    if (!this.#world.sitePlaces.includes(record.name)) return;
+    if (!this.#world.sitePaths.includes(record.name)) return;
     const heard = this.#heard.get(disk) ?? new Map<string, Heard>();
     this.#heard.set(disk, heard);
     const before = heard.get(record.name);
@@ -168,7 +168,7 @@ export class HeardRecords {
   #handleRead(server: Server, answering: Answering): void {
     const { ask: { item }, askedAt, answer: { status, stamp = "" } } = answering;
     const { disk, name } = server;
-    if (disk.wasDamaged || !this.#world.sitePlaces.includes(item)) return;
+    if (disk.wasDamaged || !this.#world.sitePaths.includes(item)) return;
     this.#assertPrompt(server, answering);
     if (this.#refused.has(stamp) && stamp !== "") {
       fail("whole", `${name} shows "${item}" of the change ${stamp}, which was refused everywhere`);

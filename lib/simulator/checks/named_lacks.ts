@@ -175,7 +175,7 @@ export class NamedLacks {
 
   /** A list of all files counts only after the list of the site. */
   #hasSite(process: Process): boolean {
-    return this.#world.sitePlaces.length === 0 || process.hasFirstFiles;
+    return this.#world.sitePaths.length === 0 || process.hasFirstFiles;
   }
 
   #note({ known }: Account, record: FileRecord): void {

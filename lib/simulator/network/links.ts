@@ -174,7 +174,7 @@ export class Stream {
     });
   }
 
-  /** Sends a piece of data, which arrives unless the link is cut. */
+  /** Sends a chunk of data, which arrives unless the link is cut. */
   #leave({ bytes, onArrival, onLeave }: Piece): void {
     const { now, schedule, route, isCut, onSent, delayMs, queue } = this.#options;
     onSent(bytes);
@@ -230,11 +230,11 @@ interface QueuedBytes {
 /** The data that one stream has to send; it is never empty. */
 interface SendQueue {
   readonly pieces: QueuedBytes[];
-  /** How many bytes of the first piece have not left. */
+  /** How many bytes of the first chunk have not left. */
   left: number;
 }
 
-/** A piece with fewer bytes left than this is finished; the rest is a rounding error. */
+/** A chunk with fewer bytes left than this is finished; the rest is a rounding error. */
 const bytesMin = 1e-6;
 
 /**
@@ -289,7 +289,7 @@ export class FairQueue {
     for (const { onSent } of sent) onSent();
   }
 
-  /** Takes the same number of bytes from every queue, and returns the pieces that are finished. */
+  /** Takes the same number of bytes from every queue, and returns the chunks that are finished. */
   #take(bytes: number): readonly QueuedBytes[] {
     const sent: QueuedBytes[] = [];
     for (const [stream, queue] of this.#queues) {
@@ -308,7 +308,7 @@ export class FairQueue {
     return this.#options.bytesPerMs / this.#queues.size;
   }
 
-  /** How many milliseconds it takes until the next piece is finished. */
+  /** How many milliseconds it takes until the next chunk is finished. */
   get #nextMs(): number {
     let least = Infinity;
     for (const { left } of this.#queues.values()) least = Math.min(least, left);

@@ -138,7 +138,7 @@ function stationsFrom({ servers, network }: World, from: Process): readonly Stat
   });
 }
 
-/** The size of the pieces in which a large body travels. */
+/** The size of the chunks in which a large body travels. */
 const chunkBytes = 64 * 1024;
 
 /** A large body, and its small substitute that is stored. */
@@ -238,7 +238,7 @@ function end(arrival: Arrival): void {
   for (const { onOver } of arrival.watchers.splice(0)) onOver();
 }
 
-/** Divides a body into pieces, and returns their sizes. */
+/** Divides a body into chunks, and returns their sizes. */
 export function chunksOf(size: number): readonly number[] {
   const count = Math.max(1, Math.ceil(size / chunkBytes));
   return Array.from({ length: count }, (_, index) => Math.min(chunkBytes, size - index * chunkBytes));

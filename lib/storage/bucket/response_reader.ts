@@ -1,8 +1,8 @@
 /**
  * Reads the answers of an HTTP/1.1 server from one connection.
  *
- * `node:http` reads a body in small pieces, each of which passes through several streams: an object of 1 MiB takes it
- * twice the time. Here each piece is read into its place.
+ * `node:http` reads a body in small chunks, each of which passes through several streams: an object of 1 MiB takes it
+ * twice the time. Here each chunk is read into its place.
  *
  * Source: RFC 9112, sections 4 to 7.
  */
@@ -35,7 +35,7 @@ export class ResponseError extends Error {
 const headBytesMax = 64 * 1024;
 
 /** The largest buffer for a body, in bytes. */
-const pieceBytesMax = 256 * 1024;
+const chunkBytesMax = 256 * 1024;
 
 const lineEnd = "\r\n";
 const headEnd = "\r\n\r\n";
@@ -73,7 +73,7 @@ export class ResponseReader {
   }
 
   /**
-   * Reads a body of this length. Each piece can be kept.
+   * Reads a body of this length. Each chunk can be kept.
    *
    * @throws {ResponseError} If the body ends early.
    */
@@ -112,7 +112,7 @@ export class ResponseReader {
     if (received.length > 0) yield received;
     let left = size - received.length;
     while (left > 0) {
-      const buffer = new Uint8Array(Math.min(left, pieceBytesMax));
+      const buffer = new Uint8Array(Math.min(left, chunkBytesMax));
       for (let filled = 0; filled < buffer.length;) {
         const count = await this.#source.read(buffer.subarray(filled));
         if (count === null) throw endsEarly();

@@ -26,7 +26,7 @@ export const patienceDefault: Patience = {
 };
 
 /** How many bytes are written at once, to notice whether an upload still moves. */
-const pieceBytes = 256 * 1024;
+const chunkBytes = 256 * 1024;
 
 /** The largest body that fills no line, in bytes. */
 const smallBytesMax = 64 * 1024;
@@ -286,7 +286,7 @@ class OpenConnection {
     if (typeof length === "number" && length > smallBytesMax) this.#beginTransfer({ uploadBytes: 0 });
     try {
       for (;;) {
-        // It may also take its time between two pieces.
+        // It may also take its time between two chunks.
         this.#expectMove();
         const next = await pieces.next();
         this.#timer.pause();
@@ -360,8 +360,8 @@ function failureOf(cause: unknown, { host }: URL): Error {
 }
 
 function* piecesOf(body: Uint8Array = new Uint8Array(0)): Generator<Uint8Array> {
-  for (let start = 0; start < body.length; start += pieceBytes) {
-    yield body.subarray(start, start + pieceBytes);
+  for (let start = 0; start < body.length; start += chunkBytes) {
+    yield body.subarray(start, start + chunkBytes);
   }
 }
 

@@ -10,7 +10,7 @@
  */
 import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
-import { gapsOf, type ReadRange, readRanges } from "../../protocol/pieces.ts";
+import { gapsOf, type ReadRange, readRanges } from "../../protocol/chunks.ts";
 import type { Copy } from "../../protocol/requests.ts";
 import { writeAll } from "../../runtime/write_all.ts";
 import { isUnreadable } from "../system/disk_error.ts";

@@ -1,6 +1,6 @@
-/** Finds the ranges that two bodies have in common, by their pieces (`lib/protocol/pieces.ts`). */
+/** Finds the ranges that two bodies have in common, by their chunks (`lib/protocol/chunks.ts`). */
 import { Buffer } from "node:buffer";
-import { Cutter, findCopies } from "../../protocol/pieces.ts";
+import { Cutter, findCopies } from "../../protocol/chunks.ts";
 import type { ByteRange, Copy, Piece } from "../../protocol/requests.ts";
 import type { BodyReader } from "../store.ts";
 

@@ -11,7 +11,7 @@ export interface Rows {
   readBucket(bucket: number, range: BucketRange): readonly FileRecord[];
 }
 
-/** A record, and its place in its bucket. */
+/** A record, and its position in its bucket. */
 interface Placed {
   readonly record: FileRecord;
   readonly sortKey: number;

@@ -13,7 +13,7 @@
 import type { FileRecord } from "../../ring/file_record.ts";
 import type { RecordWrite } from "../../ring/step.ts";
 import { isExempt, isPublishedIn, type LastCopies, lastCopyMs, supersededBytes } from "./last_copies.ts";
-import type { Census, MeasuredVersions, ProtectedPlace } from "./version_choice.ts";
+import type { Census, MeasuredVersions, ProtectedPath } from "./version_choice.ts";
 import type { VersionGauge } from "./version_gauge.ts";
 import { hasVersions, isStaged, marginOf, quotaOfVersions, type StoreSpace } from "./version_rules.ts";
 
@@ -80,10 +80,10 @@ export class Protection {
     return this.lastsMs === 0 ? 0 : this.#options.gauge.protectedBytes;
   }
 
-  /** The places of the protected copies, the largest first. This may read all versions. */
-  get places(): readonly ProtectedPlace[] {
+  /** The paths of the protected copies, the largest first. This may read all versions. */
+  get places(): readonly ProtectedPath[] {
     if (this.lastsMs === 0) return [];
-    return [...this.#options.census().protectedPlaces.values()].sort((a, b) => b.bytes - a.bytes);
+    return [...this.#options.census().protectedPaths.values()].sort((a, b) => b.bytes - a.bytes);
   }
 
   /** The bytes of new content that fit beside them. */

@@ -125,12 +125,12 @@ export interface Droppable extends Counted {
 export interface Census extends Readonly<Record<Group, Ranking>> {
   /** The protected versions, and the earliest of their ends. The bytes are only those of bodies. */
   readonly protected: { count: number; bytes: number; deletedBytes: number; firstEnded: number };
-  /** The same by their places, with the deleted and the overwritten files of a place apart. */
-  readonly protectedPlaces: Map<string, ProtectedPlace>;
+  /** The same by their paths, with the deleted and the overwritten files of a path apart. */
+  readonly protectedPaths: Map<string, ProtectedPath>;
 }
 
 /** The protected copies in a folder, or those of a file at the top. */
-export interface ProtectedPlace {
+export interface ProtectedPath {
   readonly place: string;
   /** Whether they are deleted files. Otherwise they are older versions. */
   readonly areDeleted: boolean;
@@ -158,7 +158,7 @@ export function* takeCensus(kept: KeptVersions, options: CensusOptions): Generat
     lastCopies: new Ranking((a, b) => a.ended - b.ended, wantedBytes + spareBytes),
     rows: new Ranking((a, b) => a.ended - b.ended, Math.min(wantedBytes, spareBytes) + spareBytes / 16),
     protected: { count: 0, bytes: 0, deletedBytes: 0, firstEnded: Infinity },
-    protectedPlaces: new Map(),
+    protectedPaths: new Map(),
   };
   const recentFrom = kept.expiry.dateAgo(Math.max(lastCopyMs, kept.keepAtLeastMs));
   const times = { kept, recentFrom, protectedFrom: protectedFromIn(kept) };
@@ -234,7 +234,7 @@ function addTo(
   if (isDeleted) census.protected.deletedBytes += bytes;
   const place = folderOf(name) === "/" ? name : folderOf(name);
   const fresh = { place, areDeleted: isDeleted, bytes: 0, lastEnded: 0 };
-  const known = census.protectedPlaces.getOrInsert(`${isDeleted} ${place}`, fresh);
+  const known = census.protectedPaths.getOrInsert(`${isDeleted} ${place}`, fresh);
   known.bytes += bytes;
   known.lastEnded = Math.max(known.lastEnded, end);
 }

@@ -9,7 +9,7 @@ import { hasWeb } from "../../protocol/internal_files/visited_folder.ts";
 import { isInternalFile, nameError, quotePath, toName } from "../../protocol/records/name.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import { LocalError } from "../local_error.ts";
-import { findPrivateAbove } from "../public_places.ts";
+import { findPrivateAbove } from "../public_paths.ts";
 import { shellWord } from "../words.ts";
 
 /**

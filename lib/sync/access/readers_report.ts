@@ -21,18 +21,18 @@ import { isBuildChunk } from "../../file_kinds/hashed_name.ts";
 import type { Gain, ReachingKey, Visitors } from "../../protocol/requests.ts";
 import { countText, numberText } from "../../runtime/counts.ts";
 import { forEachAtOnce } from "../../runtime/pool.ts";
-import { commonName, outermostOf } from "../places.ts";
+import { commonName, outermostOf } from "../ring_paths.ts";
 import { type Report, reportPrivate } from "../report.ts";
 import { inheritingFolders } from "../../protocol/internal_files/privacy.ts";
 
-/** How many places are listed one by one at a time. */
-const placesMax = 64;
+/** How many paths are listed one by one at a time. */
+const pathsMax = 64;
 
-/** A request for one place takes about as long as so many files in a list. */
-const othersPerPlace = 8;
+/** A request for one path takes about as long as so many files in a list. */
+const othersPerPath = 8;
 
-/** With fewer places in a folder, a page of its other files could cost more than their requests. */
-const listedPlacesMin = 8;
+/** With fewer paths in a folder, a page of its other files could cost more than their requests. */
+const listedPathsMin = 8;
 
 /** How many opened files are printed. */
 const printedMax = 50;
@@ -41,16 +41,16 @@ const printedMax = 50;
 const ranks: Readonly<Record<Visitors, number>> = { nobody: 0, password: 1, everybody: 2 };
 
 /**
- * The question at the end of a command. A place is a file, a folder with a slash at its end, or empty for all files.
+ * The question at the end of a command. A path is a file, a folder with a slash at its end, or empty for all files.
  */
 export interface ReadersQuestion {
   /** The server's answer before the command. */
   readonly before?: ReaderMap | undefined;
-  /** The places that the command is about. Their closed files are reported, unless that is no news. */
+  /** The paths that the command is about. Their closed files are reported, unless that is no news. */
   readonly places?: readonly string[];
   /** The folders whose passwords it may have changed. Only files with other readers than before are reported. */
   readonly ruled?: readonly string[];
-  /** The places that the user wants to be closed. Their public files are reported, too. */
+  /** The paths that the user wants to be closed. Their public files are reported, too. */
   readonly closing?: readonly string[];
   /** The former names of moved files, by their new names. */
   readonly formerNames?: ReadonlyMap<string, string>;
@@ -64,7 +64,7 @@ export interface ReadersQuestion {
 
 /** The answer, for `--json`. Each field is absent if it is empty, or not known. */
 export interface ReadersResult {
-  /** The places that the ring has kept private by itself. */
+  /** The paths that the ring has kept private by itself. */
   readonly private?: readonly string[];
   /** How many files have lost readers. */
   readonly closed?: number;
@@ -77,7 +77,7 @@ export interface ReadersResult {
   readonly keys?: readonly string[];
 }
 
-/** Asks the server who can read the files at these places. */
+/** Asks the server who can read the files at these paths. */
 export async function askReaders(remote: Remote, places: readonly string[]): Promise<ReaderMap> {
   const readers = new ReaderMap();
   await addListed(remote, { readers, places });
@@ -85,7 +85,7 @@ export async function askReaders(remote: Remote, places: readonly string[]): Pro
   return readers;
 }
 
-/** The readers that are known so far, and the places to ask about. */
+/** The readers that are known so far, and the paths to ask about. */
 interface Asking {
   readonly readers: ReaderMap;
   readonly places: readonly string[];
@@ -93,14 +93,14 @@ interface Asking {
 
 async function addListed(remote: Remote, { readers, places }: Asking): Promise<void> {
   const outermost = outermostOf(places.map(toName));
-  if (outermost.length > 0) await remote.ask((client) => listPlaces(client, { readers, places: outermost }));
+  if (outermost.length > 0) await remote.ask((client) => listPaths(client, { readers, places: outermost }));
 }
 
 /**
- * Lists a few places one by one. For many, it lists the folder that contains them, unless that has mostly other files.
+ * Lists a few paths one by one. For many, it lists the folder that contains them, unless that has mostly other files.
  */
-async function listPlaces(client: RingClient, { readers, places }: Asking): Promise<void> {
-  if (places.length <= placesMax) {
+async function listPaths(client: RingClient, { readers, places }: Asking): Promise<void> {
+  if (places.length <= pathsMax) {
     await Promise.all(places.map(async (place) => {
       for await (const { name } of client.list(place, { readers })) {
         if (!readers.isKnown || !isWithin(toName(name), place)) break;
@@ -111,38 +111,38 @@ async function listPlaces(client: RingClient, { readers, places }: Asking): Prom
   const common = commonName(places);
   const entries = Map.groupBy(places, (place) => place.slice(0, place.indexOf("/", common.length) + 1 || undefined));
   // The list of the whole ring lacks the files of mounted folders.
-  if ((common !== "" || entries.size > placesMax) && await listUnlessOthers(client, common, { readers, places })) {
+  if ((common !== "" || entries.size > pathsMax) && await listUnlessOthers(client, common, { readers, places })) {
     return;
   }
   const { few = [], many = [] } = Object.groupBy(
     entries.values(),
-    (group) => group.length > placesMax ? "many" : "few",
+    (group) => group.length > pathsMax ? "many" : "few",
   );
-  for (const places of many) await listPlaces(client, { readers, places });
+  for (const places of many) await listPaths(client, { readers, places });
   // One list of a folder replaces a request for each of its files. Those that it lacks are still asked for.
-  await forEachAtOnce(few.filter((places) => places.length >= listedPlacesMin), {
-    atOnce: placesMax,
+  await forEachAtOnce(few.filter((places) => places.length >= listedPathsMin), {
+    atOnce: pathsMax,
     act: (places) => listUnlessOthers(client, commonName(places), { readers, places }),
   });
   const rest = few.flat().filter((place) => !readers.files.has(place));
-  for (let at = 0; at < rest.length && readers.isKnown; at += placesMax) {
-    await listPlaces(client, { readers, places: rest.slice(at, at + placesMax) });
+  for (let at = 0; at < rest.length && readers.isKnown; at += pathsMax) {
+    await listPaths(client, { readers, places: rest.slice(at, at + pathsMax) });
   }
 }
 
-/** Lists a folder. Gives up, and returns `false`, if it has too many files that are at none of the places. */
+/** Lists a folder. Gives up, and returns `false`, if it has too many files that are at none of the paths. */
 async function listUnlessOthers(client: RingClient, folder: string, { readers, places }: Asking): Promise<boolean> {
   const isWanted = testOf(places);
   let others = 0;
   for await (const { name } of client.list(folder, { readers })) {
     if (!readers.isKnown) break;
-    if (!isWanted(name) && ++others > othersPerPlace * places.length) return false;
+    if (!isWanted(name) && ++others > othersPerPath * places.length) return false;
   }
   return true;
 }
 
 /**
- * Adds the files that the lists of these places leave out, although their passwords count: those of the mounted folders
+ * Adds the files that the lists of these paths leave out, although their passwords count: those of the mounted folders
  * below them, and for a site folder those of the other published folders.
  */
 export async function addMounted(remote: Remote, { readers, places }: Asking): Promise<void> {
@@ -374,7 +374,7 @@ function keysText(all: readonly ReachingKey[]): string {
     .join(" or ");
 }
 
-/** Returns a test for names: whether one is at any of these places. */
+/** Returns a test for names: whether one is at any of these paths. */
 function testOf(places: readonly string[]): (name: string) => boolean {
   const all = new Set<string>(places.map(toName));
   return (name) => all.size > 0 && ["", ...foldersAbove(name), name].some((one) => all.has(one));

@@ -6,8 +6,8 @@ import { folderAbove, isHeadersFile, quotePath } from "../../protocol/records/na
 import { decodeText } from "../../runtime/text.ts";
 import type { LocalFile } from "../folder/local_files.ts";
 import { readFile, readHeaders } from "../folder/site_rule_files.ts";
-import { askSites } from "../places.ts";
-import { findPublic } from "../public_places.ts";
+import { askSites } from "../ring_paths.ts";
+import { findPublic } from "../public_paths.ts";
 import { shellWord } from "../words.ts";
 
 /** A warning for each such file among these, unless its folder is private. Passwords apply in every folder. */

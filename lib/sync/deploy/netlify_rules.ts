@@ -20,7 +20,7 @@ import { PasswordRules } from "../access/password_rules.ts";
 import type { LocalFile } from "../folder/local_files.ts";
 import { readFile, readPasswords } from "../folder/site_rule_files.ts";
 import { LocalError } from "../local_error.ts";
-import { findPublic } from "../public_places.ts";
+import { findPublic } from "../public_paths.ts";
 import type { WantedDeploy } from "./observe.ts";
 import { isDeclaredOpen } from "./password_gaps.ts";
 
@@ -30,7 +30,7 @@ const settingsName = "netlify.toml";
 interface FolderUpload extends Pick<WantedDeploy, "folder" | "prefix"> {
   /** All files of the command, which may have other folders, too. */
   readonly files: readonly LocalFile[];
-  /** The places that it makes private, and the files that it deletes. */
+  /** The paths that it makes private, and the files that it deletes. */
   readonly places: readonly string[];
   readonly deleted?: readonly Named[];
   /** The readers of the ring's files, if the command has listed them. */

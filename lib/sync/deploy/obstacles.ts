@@ -7,7 +7,7 @@ import { isHeadersFile, isWithin, namesText, printable, toName } from "../../pro
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import { hasRules, type LocalFiles, type NamedFailure } from "../folder/local_files.ts";
 import { repairAdvice } from "../local_error.ts";
-import { findPrivateAbove } from "../public_places.ts";
+import { findPrivateAbove } from "../public_paths.ts";
 import type { WantedDeploy } from "./observe.ts";
 
 /** A file, a folder or a link that stops a deploy. */

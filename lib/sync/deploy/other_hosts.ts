@@ -28,7 +28,7 @@ interface Deployed {
 export function withoutOtherHosts(deployed: Deployed): LocalFiles {
   const { found } = deployed;
   const { unreadable, unusable = [] } = found;
-  const places = placesAmong([...found.files, ...found.excluded, ...unreadable, ...unusable], deployed);
+  const places = pathsAmong([...found.files, ...found.excluded, ...unreadable, ...unusable], deployed);
   if (places.length === 0) return found;
   const stays = (file: Found) => placeOf(file, deployed) === undefined;
   const unwanted = new Set([...unreadable, ...unusable].filter((file) => !stays(file)).map(({ path }) => path));
@@ -49,7 +49,7 @@ export function findPublishedOfOtherHosts(
 ): readonly string[] {
   const gone = new Set(deleted.map(({ name }) => name));
   const isShown = ({ name }: Named) => !gone.has(name) && deployed.before.files.get(name) !== "nobody";
-  const places = placesAmong(deployed.listed.filter(isShown), deployed);
+  const places = pathsAmong(deployed.listed.filter(isShown), deployed);
   if (places.length === 0) return [];
   return [
     `The server code or settings of another host are already published${namesText(places)}. ` +
@@ -59,7 +59,7 @@ export function findPublishedOfOtherHosts(
   ];
 }
 
-function placesAmong(files: readonly Found[], deployed: Deployed): readonly string[] {
+function pathsAmong(files: readonly Found[], deployed: Deployed): readonly string[] {
   return [...new Set(files.flatMap((file) => placeOf(file, deployed) ?? []))];
 }
 

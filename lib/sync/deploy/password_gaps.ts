@@ -22,14 +22,14 @@ import {
 } from "../../protocol/records/name.ts";
 import { findUpgradeNeed } from "../../protocol/wire/last_release.ts";
 import { ifFound } from "../../storage/system/data_directory.ts";
-import { findMeantAmong } from "../access/meant_place.ts";
+import { findMeantAmong } from "../access/meant_path.ts";
 import { PasswordRules } from "../access/password_rules.ts";
 import { ignoreFileName } from "../folder/excluded_files.ts";
 import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
 import { readHeaders, readPasswords } from "../folder/site_rule_files.ts";
 import { LocalError } from "../local_error.ts";
-import { commonName } from "../places.ts";
-import { findPublic } from "../public_places.ts";
+import { commonName } from "../ring_paths.ts";
+import { findPublic } from "../public_paths.ts";
 import { inheritingFolders } from "../../protocol/internal_files/privacy.ts";
 import type { Privacy } from "../../protocol/requests.ts";
 

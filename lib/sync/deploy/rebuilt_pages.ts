@@ -13,7 +13,7 @@ import { PasswordRules } from "../access/password_rules.ts";
 import type { LocalFile } from "../folder/local_files.ts";
 import { readFile as readLocalFile, readPasswords } from "../folder/site_rule_files.ts";
 import { LocalError } from "../local_error.ts";
-import { findPublic } from "../public_places.ts";
+import { findPublic } from "../public_paths.ts";
 import { readFile, unlessMissing } from "../ring_files.ts";
 import type { Observed } from "./observe.ts";
 import { isDeclaredOpen } from "./password_gaps.ts";

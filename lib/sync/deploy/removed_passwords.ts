@@ -8,15 +8,15 @@ import { factOf } from "../../protocol/records/facts.ts";
 import { headersName, isHeadersFile, isWithin, withName } from "../../protocol/records/name.ts";
 import { decodeText } from "../../runtime/text.ts";
 import { isUsedAsHeaders, type Pending } from "../access/password_rules.ts";
-import { commonName } from "../places.ts";
+import { commonName } from "../ring_paths.ts";
 import type { NamedRecord } from "../plan.ts";
-import { findPublic } from "../public_places.ts";
+import { findPublic } from "../public_paths.ts";
 import { findRecord, readFile } from "../ring_files.ts";
 
 /** Files `_headers`, by their names. */
 type Headers = ReadonlyMap<string, SiteHeaders>;
 
-/** The files that these changes would take a password from, and that are in no private place. */
+/** The files that these changes would take a password from, and that are in no private path. */
 export async function findLosingPassword(remote: Remote, { pending, listed }: {
   readonly pending: readonly Pending[];
   /** Stands for all files of the ring, if the others are private. */
@@ -30,7 +30,7 @@ export async function findLosingPassword(remote: Remote, { pending, listed }: {
     const old: Headers = new Map(read.entries().filter(([, one]) => one.hasPasswords));
     if (old.size === 0) return [];
     const folder = commonName([...old.keys()]).replace(/[^/]*$/, "");
-    // Private places, and the passwords of folders above this one. A key would get those of this folder, too.
+    // Private paths, and the passwords of folders above this one. A key would get those of this folder, too.
     const places = new Set<string>();
     const records = folder === "" && listed !== undefined
       ? listed
@@ -49,7 +49,7 @@ export async function findLosingPassword(remote: Remote, { pending, listed }: {
       !changed.includes(name) && hasPassword(name, old) && !hasPassword(name, headers)
     );
     const plain = opened.filter((name) => !acls.get(name) && !places.values().some((place) => isWithin(name, place)));
-    // A file that was opened by its name is public in a private place, too.
+    // A file that was opened by its name is public in a private path, too.
     return [...await findPublic(client, plain), ...opened.filter((name) => acls.get(name) === "public-read")];
   });
 }

@@ -2,7 +2,7 @@
  * Spared files: those that a deploy leaves in the ring although its local folder lacks them.
  *
  * The record of a file names the last deploy that had it, also unchanged ({@linkcode planRemembering}). A deploy
- * deletes its own files everywhere, and all others unless their place is claimed:
+ * deletes its own files everywhere, and all others unless their path is claimed:
  *
  * - The folder of an inner deploy is claimed.
  * - In the site's folder, only the folder of a mirror and the uploads of guests are claimed besides that.
@@ -64,7 +64,7 @@ export function spareRule(
   const { prefix, privacy } = folder;
   const [depth, { length }] = [foldersOf(prefix).length, prefix];
   const isSite = isInSite(prefix, privacy);
-  const places = [...innerDeploys(folder), ...isSite ? mirroredFolders(folder) : madePlaces(folder)];
+  const places = [...innerDeploys(folder), ...isSite ? mirroredFolders(folder) : madePaths(folder)];
   const claimed = new Set(places);
   return (record) => {
     const { name } = record;
@@ -103,15 +103,15 @@ function mirroredFolders({ listed, markers }: DeployedFolder): readonly string[]
 }
 
 /** The files and folders that are private, or that a mirror, a link or a program has made. */
-function madePlaces({ listed, markers }: DeployedFolder): readonly string[] {
+function madePaths({ listed, markers }: DeployedFolder): readonly string[] {
   const marked = markers.filter(isClaiming).flatMap(({ name }) => placeOf(name) ?? []);
   // git makes only the inner folders of a bare repository that somebody has uploaded.
   const bare = marked.flatMap(foldersAbove).filter((folder) => folder.endsWith(".git/"));
-  return [...marked, ...bare, ...listed.flatMap(placesClaimedBy)];
+  return [...marked, ...bare, ...listed.flatMap(pathsClaimedBy)];
 }
 
-/** The places that a file claims: itself, or folders above it. */
-export function placesClaimedBy(record: FileRecord): readonly string[] {
+/** The paths that a file claims: itself, or folders above it. */
+export function pathsClaimedBy(record: FileRecord): readonly string[] {
   const { name } = record;
   const repository = repositoryOf(name);
   if (repository !== undefined) return repository === "" ? repositoryParts : [repository];

@@ -169,7 +169,7 @@ export async function readHeading(folder: string): Promise<Omit<Heading, "order"
   return {};
 }
 
-/** The place of a backup among others, as a time in milliseconds; `undefined` if its list does not say. */
+/** The position of a backup among others, as a time in milliseconds; `undefined` if its list does not say. */
 export function readOrder(folder: string): number | undefined {
   const start = new Uint8Array(256);
   ifFound(() => {

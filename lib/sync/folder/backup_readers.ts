@@ -64,7 +64,7 @@ export class LeftPasswords {
     return isThere(join(folder, backupListName)) ? new LeftPasswords(folder) : undefined;
   }
 
-  /** The places with such a password in a part: a file, or a folder with a slash at its end. */
+  /** The paths with such a password in a part: a file, or a folder with a slash at its end. */
   async placesIn(part: string): Promise<readonly string[]> {
     const above = [...foldersAbove(part.replace(/\/$/, "")), "", folderBeside(part) ?? []].flat().map((folder) =>
       folder + headersName

@@ -4,8 +4,8 @@ import { basename, resolve, sep } from "node:path";
 import { commandFilesMax, tooManyFilesText } from "../../client/files_limit.ts";
 import { RingError } from "../../client/ring_error.ts";
 import { redirectsName } from "../../files/site/redirects.ts";
-import { type Audience, type PlaceAudience } from "../../protocol/audiences.ts";
-import { audienceRule } from "../../file_kinds/secret_places.ts";
+import { type Audience, type PathAudience } from "../../protocol/audiences.ts";
+import { audienceRule } from "../../file_kinds/secret_paths.ts";
 import { confidentialIn, keyBytesMax } from "../../file_kinds/confidential.ts";
 import { type ExclusionReason, exclusionReason, isForNewFiles } from "../../file_kinds/excluded_names.ts";
 import {
@@ -29,7 +29,7 @@ import { type ExcludedFile, ignoreFileName, readConfidential, reasonText } from 
 import { type FollowedLink, leadsToFolder, realNameOf, resolveLink } from "./folder_links.ts";
 import type { KnownHashes } from "./known_hashes.ts";
 import { isOwnerOnly, readerBits, readersOf } from "./owner_only.ts";
-import { ListedPlaces, privateListName } from "./private_list.ts";
+import { ListedPaths, privateListName } from "./private_list.ts";
 import { keptBytesMax, keptOverheadBytes, type SmallContent, smallContentOf, textBytesMax } from "./read_file.ts";
 import { hasRingSecret, type RingAccess, SecretFiles, Selection } from "./selection.ts";
 import { readHeaders } from "./site_rule_files.ts";
@@ -72,12 +72,12 @@ export interface LocalFiles {
   readonly excluded: readonly ExcludedFile[];
   /** The names in the ring of private files and folders (`private_list.ts`); empty if all files are private. */
   readonly places: readonly string[];
-  /** Those of the `places` that were downloaded from another place of the ring. No password may open them. */
+  /** Those of the `places` that were downloaded from another path of the ring. No password may open them. */
   readonly moved?: readonly string[];
   /** The `_headers` that `.ringignore` leaves out, in folders that take part. */
   readonly ignoredHeaders?: readonly Pick<LocalFile, "path" | "name">[];
   /** The audiences of the folders, as the ring has told them. */
-  readonly audiences?: readonly PlaceAudience[];
+  readonly audiences?: readonly PathAudience[];
 }
 
 /** A path that cannot be uploaded, and why. */
@@ -91,13 +91,13 @@ export interface NamedFailure extends LocalFailure {
   readonly name: string;
 }
 
-/** The place of the ring that gets the files. */
+/** The path of the ring that gets the files. */
 export interface Destination {
   /** Asks the ring for the audiences at a file or a folder. */
-  findAudiences(place: string): Promise<readonly PlaceAudience[]>;
+  findAudiences(place: string): Promise<readonly PathAudience[]>;
   /** Whether the passwords of a `_headers` with this name would let visitors in. */
   obeysPasswords(name: string): Promise<boolean>;
-  /** Whether a place has no password and no share link, so that a mark would close it to all. */
+  /** Whether a path has no password and no share link, so that a mark would close it to all. */
   isForEverybody(place: string): Promise<boolean>;
   /** Finds out which files the ring has already, in folders or under these names. */
   findPublished(files: readonly ExcludedFile[]): Promise<readonly string[]>;
@@ -137,8 +137,8 @@ interface Search {
   readonly destination: Destination;
   readonly hasRepositories: boolean;
   /** The audiences of the folders so far, as the ring has told them. */
-  readonly audiences: PlaceAudience[];
-  /** The places of the ring into which the passwords of a local `_headers` let visitors. */
+  readonly audiences: PathAudience[];
+  /** The paths of the ring into which the passwords of a local `_headers` let visitors. */
   readonly opened: string[];
   audienceOf: (name: string) => Audience;
   readonly all: boolean;
@@ -159,7 +159,7 @@ interface Search {
   readonly links: FoundEntry[];
   /** The normalized names of those folders. */
   readonly folders: Set<string>;
-  readonly listed: ListedPlaces;
+  readonly listed: ListedPaths;
   /** The memory of all contents in `files`, in bytes. */
   keptBytes: number;
 }
@@ -233,7 +233,7 @@ export async function findLocalFiles(paths: readonly string[], options: FindOpti
     undecided: [],
     links: [],
     folders: new Set(),
-    listed: new ListedPlaces(),
+    listed: new ListedPaths(),
     keptBytes: 0,
   };
   for (const path of paths) {
@@ -327,7 +327,7 @@ export async function assertNoSecret(
 }
 
 /** Whether the links to a file with guests hide its content: those to a folder hide a small file with a private key. */
-function linksHide({ name, bytes }: { name: string; bytes: Uint8Array }, audiences: readonly PlaceAudience[]): boolean {
+function linksHide({ name, bytes }: { name: string; bytes: Uint8Array }, audiences: readonly PathAudience[]): boolean {
   const isInFolder = audienceRule(audiences)(name) === "guests" &&
     audiences.every(({ place }) => place !== toName(name));
   return isInFolder && bytes.length <= keyBytesMax && confidentialIn(bytes, name) !== undefined;
@@ -401,13 +401,13 @@ function audienceRuleOf({ audiences, opened }: Search): Search["audienceOf"] {
 /** Notes it if the `_headers` of a local folder opens a private folder of the ring. */
 async function noteHeaders({ folder, prefix }: { folder: string; prefix: string }, search: Search): Promise<void> {
   const [path, name] = [`${folder}/${headersName}`, prefix + headersName];
-  const places = readHeaders({ path, size: ifFound(() => Deno.lstatSync(path))?.size ?? 0 })?.passwordPlaces ??
+  const places = readHeaders({ path, size: ifFound(() => Deno.lstatSync(path))?.size ?? 0 })?.passwordPaths ??
     [];
   if (places.length === 0 || !await search.destination.obeysPasswords(name)) return;
   search.opened.push(...places.map((place) => toName(prefix) + place));
 }
 
-/** Adds the private lists of a folder. Their places have no visitors, even if the ring does not know that yet. */
+/** Adds the private lists of a folder. Their paths have no visitors, even if the ring does not know that yet. */
 async function addListed({ folder, prefix }: { folder: string; prefix: string }, search: Search): Promise<void> {
   const known = new Set(search.listed.places);
   await search.listed.add(folder, prefix);

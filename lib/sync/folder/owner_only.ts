@@ -17,7 +17,7 @@ import type { Remote } from "../../client/remote.ts";
 import { factOf } from "../../protocol/records/facts.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
 import { system } from "../../runtime/system/system.ts";
-import { findPublic } from "../public_places.ts";
+import { findPublic } from "../public_paths.ts";
 
 /** The bit of a folder that passes its group on to new files. */
 export const setgidBit = 0o2000;

@@ -1,6 +1,6 @@
 /**
  * Parts: the incomplete files of downloads. A download that is interrupted leaves its part at a path that follows from
- * the name of the file, the **kept** path. The next download takes the pieces of that part (`../receive_pieces.ts`).
+ * the name of the file, the **kept** path. The next download takes the chunks of that part (`../receive_chunks.ts`).
  *
  * A process that is killed cannot move its part there. So the part has a second known path while it **grows**, and the
  * next download moves it. A lock on the part tells whether its download still runs.
@@ -8,7 +8,7 @@
 import { hash, randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
 import { RingError } from "../../client/ring_error.ts";
-import { piecedBytesMin } from "../../protocol/pieces.ts";
+import { chunkedBytesMin } from "../../protocol/chunks.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import { onSignals } from "../../runtime/signals.ts";
 import { ignoring } from "../../runtime/errors.ts";
@@ -93,7 +93,7 @@ export function recoverPart(kept: string): void {
 export function removePart(path: string, kept: string | undefined): void {
   const sizeOf = (path: string) => exists(path) ? Deno.statSync(path).size : 0;
   try {
-    if (kept !== undefined && sizeOf(path) >= Math.max(piecedBytesMin, sizeOf(kept))) {
+    if (kept !== undefined && sizeOf(path) >= Math.max(chunkedBytesMin, sizeOf(kept))) {
       Deno.renameSync(path, kept);
     }
   } catch {

@@ -8,13 +8,13 @@
  *     docs/salaries.txt
  *
  * `ring get` writes it. When files from there are uploaded again, also into another ring, these parts are private
- * before they arrive (`lib/sync/send/private_places.ts`). The list itself is never uploaded.
+ * before they arrive (`lib/sync/send/private_paths.ts`). The list itself is never uploaded.
  *
  * People edit the list, too. A slip must not open anything: a line that names nothing as it stands counts for each file
  * or folder that it probably means.
  *
- * The list does not tell private places from those with a password. So only the folder that they come from may protect
- * them with a password: at any other place they become private.
+ * The list does not tell private paths from those with a password. So only the folder that they come from may protect
+ * them with a password: at any other path they become private.
  */
 import { basename, dirname, join, relative, resolve, sep } from "node:path";
 import { foldersAbove, isWithin, nameError, quotePath, quoteText, toName } from "../../protocol/records/name.ts";
@@ -22,7 +22,7 @@ import { ignoring } from "../../runtime/errors.ts";
 import { isInvalidText } from "../../runtime/text.ts";
 import { LeftPasswords } from "./backup_readers.ts";
 import { LocalError } from "../local_error.ts";
-import { outermostOf } from "../places.ts";
+import { outermostOf } from "../ring_paths.ts";
 import { leadsToFolder } from "./folder_links.ts";
 import { readTextFile } from "./read_file.ts";
 
@@ -78,7 +78,7 @@ export async function writePrivateList(
 export interface PrivatePart {
   /** Relative to the uploaded folder or file; empty for all of it. */
   readonly place: string;
-  /** Whether it goes to another place of the ring than it has come from. */
+  /** Whether it goes to another path of the ring than it has come from. */
   readonly isMoved: boolean;
 }
 
@@ -116,10 +116,10 @@ export async function findPrivate(
   }
 }
 
-/** Collects the private places of an upload, by their names in the ring. An empty name means all files. */
-export class ListedPlaces {
+/** Collects the private paths of an upload, by their names in the ring. An empty name means all files. */
+export class ListedPaths {
   readonly places = new Set<string>();
-  /** The places whose files were downloaded from another folder of the ring. No password may open them. */
+  /** The paths whose files were downloaded from another folder of the ring. No password may open them. */
   readonly moved = new Set<string>();
   readonly #lists = new Map<string, PrivateList>();
   readonly #backups = new Map<string, LeftPasswords | undefined>();
@@ -156,9 +156,7 @@ async function readList(path: string): Promise<PrivateList> {
   const lines = toName(text).split(/\r\n?|\n/);
   const reader = new LineReader(dirname(path));
   return {
-    places: lines.filter((line) => line.trim() !== "" && !line.startsWith("#")).flatMap((line) =>
-      reader.placesOf(line)
-    ),
+    places: lines.filter((line) => line.trim() !== "" && !line.startsWith("#")).flatMap((line) => reader.pathsOf(line)),
     origin: lines.find((line) => line.startsWith(originStart))?.slice(originStart.length),
   };
 }
@@ -174,11 +172,11 @@ class LineReader {
   }
 
   /**
-   * The places of a line. If the folder has nothing like it, that is the line itself: its file may come later.
+   * The paths of a line. If the folder has nothing like it, that is the line itself: its file may come later.
    *
    * @throws {LocalError} If the line is a pattern, or leads out of the folder.
    */
-  placesOf(line: string): readonly string[] {
+  pathsOf(line: string): readonly string[] {
     const exact = line.replace(/^\.\//, "");
     const similar = this.#findSimilar(exact.split("/").filter((part) => part !== ""));
     if (similar.includes(exact)) return [exact];

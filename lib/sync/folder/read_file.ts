@@ -3,7 +3,7 @@ import { getBOMEncoding } from "@exodus/bytes/encoding-lite";
 import { Buffer } from "node:buffer";
 import { createHash, hash } from "node:crypto";
 import { partBytesOf } from "../../protocol/internal_files/mount.ts";
-import type { ReadRange } from "../../protocol/pieces.ts";
+import type { ReadRange } from "../../protocol/chunks.ts";
 import type { ByteRange } from "../../protocol/requests.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
 import { ignoring } from "../../runtime/errors.ts";

@@ -1,4 +1,4 @@
-/** Asks the ring about the place that `ring put` and `ring sync` upload to. */
+/** Asks the ring about the path that `ring put` and `ring sync` upload to. */
 import { ReaderMap } from "../../client/reader_map.ts";
 import type { Remote } from "../../client/remote.ts";
 import { isPublished } from "../../protocol/internal_files/privacy.ts";

@@ -2,8 +2,8 @@
  * The folder of `ring sync --watch`: tells when it has changed, even if it is deleted and created again, or replaced by
  * another one. `folder_watcher.ts` has the events, and decides when all files are scanned.
  */
-import { type PlaceAudience } from "../../protocol/audiences.ts";
-import { audienceRule } from "../../file_kinds/secret_places.ts";
+import { type PathAudience } from "../../protocol/audiences.ts";
+import { audienceRule } from "../../file_kinds/secret_paths.ts";
 import { isForNewFiles } from "../../file_kinds/excluded_names.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import { realPath } from "../../runtime/system/files.ts";
@@ -82,7 +82,7 @@ export class WatchedFolder implements Disposable {
   }
 
   /** Notes the audiences in the ring's folder `prefix`. Without visitors and guests, more folders are watched. */
-  noteAudiences(audiences: readonly PlaceAudience[], prefix: string): void {
+  noteAudiences(audiences: readonly PathAudience[], prefix: string): void {
     const audienceOf = audienceRule(audiences);
     const text = JSON.stringify(audiences.some(({ audience }) => audience === "nobody") ? audiences : []);
     this.#audiences = { text, isClosed: (path) => audienceOf(prefix + path) === "nobody" };

@@ -4,8 +4,8 @@
 import { ChangedError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import type { Deploy, StatusAnswer } from "../../protocol/requests.ts";
-import { deployPlacesMax } from "../../protocol/wire/file_messages.ts";
-import { commonName } from "../places.ts";
+import { deployPathsMax } from "../../protocol/wire/file_messages.ts";
+import { commonName } from "../ring_paths.ts";
 import type { Report } from "../report.ts";
 import { namesText } from "../../protocol/records/name.ts";
 
@@ -37,6 +37,6 @@ export function deployOf({ deployed }: StatusAnswer, names: readonly string[]): 
   if (!names.some((name) => name.endsWith("/"))) return undefined;
   const places = names.map((name) => name === "/" ? "" : name);
   // A move from `a/` to `b/` changes only these two, although their common folder is the whole ring.
-  const hasPlaces = places.length > 1 && places.length <= deployPlacesMax;
-  return { folder: commonName(places), ...optional("since", deployed), ...(hasPlaces && { places }) };
+  const hasPaths = places.length > 1 && places.length <= deployPathsMax;
+  return { folder: commonName(places), ...optional("since", deployed), ...(hasPaths && { places }) };
 }

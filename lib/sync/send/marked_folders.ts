@@ -13,8 +13,8 @@ import { removalFacts } from "../../protocol/records/removal.ts";
 import type { StatusAnswer } from "../../protocol/requests.ts";
 import type { FileAnswer } from "../../ring/answer.ts";
 import type { FileRecord } from "../../ring/file_record.ts";
-import { areInBucket } from "../places.ts";
-import { findPrivateAbove, listPrivateFolders } from "../public_places.ts";
+import { areInBucket } from "../ring_paths.ts";
+import { findPrivateAbove, listPrivateFolders } from "../public_paths.ts";
 import { findRecord } from "../ring_files.ts";
 import { deletionOf, type Step } from "./step.ts";
 

@@ -1,5 +1,5 @@
 /**
- * Moves one file without a list, as into a bucket: copies it, and then deletes it at its old place if it has not
+ * Moves one file without a list, as into a bucket: copies it, and then deletes it at its old path if it has not
  * changed. So the file always exists in at least one place, and a second try continues.
  */
 import { createHash } from "node:crypto";
@@ -27,7 +27,7 @@ interface SingleMove {
 /**
  * Moves a file.
  *
- * @throws {RingError} `conflict` if there is another file at the new place.
+ * @throws {RingError} `conflict` if there is another file at the new path.
  */
 export async function moveFile(move: SingleMove): Promise<Pick<FileAnswer, "copies" | "stamp">> {
   const { client, record, name } = move;

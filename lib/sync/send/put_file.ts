@@ -1,7 +1,7 @@
 /**
  * Uploads one file with a single PUT. Many small files travel in packs instead (`packs.ts`).
  *
- * Of a large file, only the bytes travel that the server lacks (`lib/protocol/pieces.ts`). If the connection breaks,
+ * Of a large file, only the bytes travel that the server lacks (`lib/protocol/chunks.ts`). If the connection breaks,
  * its upload goes on over a new one, as long as it makes progress.
  */
 import { createHash, hash } from "node:crypto";
@@ -12,15 +12,15 @@ import { NoSpaceError, RingError } from "../../client/ring_error.ts";
 import { optional } from "../../protocol/field.ts";
 import {
   bytesIn,
+  chunkedBytesMin,
   Cutter,
   findCopies,
   gapsOf,
   PatchError,
   patchFrom,
-  piecedBytesMin,
   type ReadRange,
   readRanges,
-} from "../../protocol/pieces.ts";
+} from "../../protocol/chunks.ts";
 import { quotePath } from "../../protocol/records/name.ts";
 import type { ByteRange, Content, Copy, FileAnswer, OfferAnswer, Piece } from "../../protocol/requests.ts";
 import { Breaks } from "../breaks.ts";
@@ -136,8 +136,8 @@ async function putSource(
       ...(step.isOwnerOnly && { ownerOnly: true }),
     }),
   };
-  if (size >= piecedBytesMin && read !== undefined && tags === undefined) {
-    return await putInPieces(client, { name, path, read, sha256, put }, { remote, progress });
+  if (size >= chunkedBytesMin && read !== undefined && tags === undefined) {
+    return await putInChunks(client, { name, path, read, sha256, put }, { remote, progress });
   }
   const md5 = tags && new BucketHash(size);
   if (bytes instanceof Uint8Array) md5?.update(bytes);
@@ -162,7 +162,7 @@ async function putIfStored(remote: Remote, file: LargeFile): Promise<FileAnswer 
   return await remote.ask(async (client) => {
     const { base } = await client.offer(name, { length: size, transfer: sha256, sha256 });
     if (base?.sha256 !== sha256) return undefined;
-    return await putInPieces(client, { ...file, sha256 }, { remote, progress: noProgress });
+    return await putInChunks(client, { ...file, sha256 }, { remote, progress: noProgress });
   });
 }
 
@@ -189,7 +189,7 @@ export interface LargeFile {
  *
  * @throws The errors of `RingClient.put`.
  */
-async function putInPieces(
+async function putInChunks(
   client: RingClient,
   file: LargeFile,
   { remote, progress }: { readonly remote: Remote; readonly progress: Progress },

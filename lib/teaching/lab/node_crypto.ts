@@ -10,7 +10,7 @@ export function hash(_algorithm: "sha256", data: string | Uint8Array, encoding =
   return encoding === "hex" ? bytesToHex(digest) : digest;
 }
 
-/** SHA-256 piece by piece. */
+/** SHA-256 chunk by chunk. */
 export function createHash(_algorithm: "sha256"): Hash {
   return new Hash();
 }

@@ -79,7 +79,7 @@ export class HandlersByKey {
       files,
       control: new Control(files, {
         ...options,
-        // A server that is catching up may not have got the end of the key yet.
+        // A server that is catching up may not have got the revocation of the key yet.
         isClosed: (name) => key !== undefined && !(files.server.isCurrent && key.mayRead(name)),
         key,
         searchHere: (query) => files.search(query),

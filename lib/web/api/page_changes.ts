@@ -4,7 +4,7 @@
  */
 import type { Key } from "../../files/access/key.ts";
 import { internalNames, kindOf, placeOf } from "../../protocol/internal_files/names.ts";
-import { publishedPlaceOf } from "../../protocol/internal_files/privacy.ts";
+import { publishedPathOf } from "../../protocol/internal_files/privacy.ts";
 import type { Topic } from "../../protocol/page_topics.ts";
 import { factOf, type Move } from "../../protocol/records/facts.ts";
 import { folderAbove, isHeadersFile } from "../../protocol/records/name.ts";
@@ -59,7 +59,7 @@ function readersChangedBy(record: Stored): string | undefined {
   const { name } = record;
   const { prefix } = kindOf(name) ?? {};
   if (prefix === internalNames.markers) return placeOf(name);
-  if (prefix === internalNames.privacy) return publishedPlaceOf(name) ?? "";
+  if (prefix === internalNames.privacy) return publishedPathOf(name) ?? "";
   if (prefix !== undefined) return undefined;
   if (isHeadersFile(name)) return folderAbove(name);
   return factOf(record, "acl") === undefined ? undefined : name;
@@ -69,6 +69,6 @@ function seesReadersOf(place: string, { key, isClosed }: Audience): boolean {
   if (!isClosed(place)) return true;
   // The folders of a key have the readers of the folders around them.
   if (key !== undefined) return /(^|\/)$/.test(place) && key.leadsFrom(place);
-  // The place has just left the list that a visitor sees.
+  // The path has just left the list that a visitor sees.
   return place === "" || !isClosed(folderAbove(place));
 }

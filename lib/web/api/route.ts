@@ -2,7 +2,7 @@
 import { gzipSync } from "node:zlib";
 import type { Key } from "../../files/access/key.ts";
 import type { SiteRules } from "../../files/access/site_rules.ts";
-import type { StandIn } from "../../files/backend.ts";
+import type { ProxyServer } from "../../files/backend.ts";
 import type { ThumbnailStore } from "../../storage/store.ts";
 import type { Authorization } from "../auth/authorization.ts";
 import type { Keys } from "../auth/keys.ts";
@@ -33,7 +33,7 @@ export interface RouteParts {
   readonly keys: Keys | undefined;
   readonly login: Login | undefined;
   readonly logins: Logins | undefined;
-  readonly findStandIn: (() => StandIn | undefined) | undefined;
+  readonly findProxy: (() => ProxyServer | undefined) | undefined;
   readonly thumbnails: ThumbnailStore | undefined;
   /** Answers the PUT of one file of a pack, with all checks of the site. */
   readonly putOne: (put: WebRequest, side: Side) => Reply | Promise<Reply>;

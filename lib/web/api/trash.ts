@@ -43,7 +43,7 @@ export async function replyWithDeleted(files: PastFiles, query: URLSearchParams)
     others: others.map(deletedJson),
     folders: folders.map(deletedJson),
     next: after && last,
-    earlier: last === "" ? await findEarlierName(files, readPlace(query)) : undefined,
+    earlier: last === "" ? await findEarlierName(files, readPath(query)) : undefined,
   });
 }
 
@@ -76,7 +76,7 @@ function deletedJson({ record: { name, size, sha256, contentType, stamp }, delet
 /** Brings back the files that were deleted from `at` to the stamp `up-to`, `except` for the names in the body. */
 export const undelete: Action = (context) =>
   onFiles(context, async (files, query) => {
-    const [place, upTo] = [readPlace(query), query.has("up-to") ? readUpTo(query) : stampLast];
+    const [place, upTo] = [readPath(query), query.has("up-to") ? readUpTo(query) : stampLast];
     const except = new Set(query.has("except") ? (await readText(context.request, exceptBytesMax)).split("\n") : []);
     const ask = async (after: string): Promise<PlanAnswer> => {
       const { files: all, folders = [], next } = await readPage(files, { query, after });
@@ -89,7 +89,7 @@ export const undelete: Action = (context) =>
     return carryOut(files, query, { ask, what, kind: { type: "restore" }, isFromTrash: true });
   });
 
-/** Names the place whose protected copies take the most space, with the parameters of `empty` that free it. */
+/** Names the path whose protected copies take the most space, with the parameters of `empty` that free it. */
 export function replyWithProtected(admin: Pick<Admin, "listProtected">): Reply {
   const [largest] = admin.listProtected();
   if (largest === undefined) return jsonReply<"protected.json">({});
@@ -99,9 +99,9 @@ export function replyWithProtected(admin: Pick<Admin, "listProtected">): Reply {
 
 /** Purges a page of the files that were deleted up to the stamp `up-to`; with `older`, of the older versions. */
 export const empty: AdminAction = (context, admin) =>
-  onFiles(context, async ({ standIn, mayUse }, query) => {
-    const [prefix, after, upTo] = [readPlace(query), query.get("after") ?? "", readUpTo(query)];
-    const server = standIn ?? admin;
+  onFiles(context, async ({ proxy, mayUse }, query) => {
+    const [prefix, after, upTo] = [readPath(query), query.get("after") ?? "", readUpTo(query)];
+    const server = proxy ?? admin;
     const request: EmptyRequest = { type: "EMPTY", prefix, after, ...(query.has("older") && { older: true }) };
     const plan = await server.emptyTrash(request);
     if (plan.type === "ERROR") return problemOf(plan);
@@ -116,15 +116,15 @@ export const empty: AdminAction = (context, admin) =>
 
 /** A page of the files that the client may use. */
 async function readPage(
-  { backend: { past }, standIn, mayUse }: PastFiles,
+  { backend: { past }, proxy, mayUse }: PastFiles,
   { query, after }: { readonly query: URLSearchParams; readonly after: string },
 ): Promise<DeletedAnswer> {
   const since = query.has("at") ? readTime(query.get("at") ?? "") : 0;
   if (since === undefined) throw new StatusError(400, "Give a time: at=2026-12-19T10:00");
-  const lack = standIn ? undefined : await past.findLack();
+  const lack = proxy ? undefined : await past.findLack();
   if (lack !== undefined) throw new StatusError(503, lack.error, lack);
-  const request = { type: "DELETED", prefix: readPlace(query), after, since } as const;
-  const page = await (standIn?.deleted(request) ?? past.trash.list(request));
+  const request = { type: "DELETED", prefix: readPath(query), after, since } as const;
+  const page = await (proxy?.deleted(request) ?? past.trash.list(request));
   const choose = async (files: readonly DeletedFile[] = []) => {
     const allowed = await Promise.all(files.map(({ record }) => mayUse(placeOf(record.name) ?? record.name)));
     return files.filter((_, index) => allowed[index]);
@@ -139,7 +139,7 @@ function readUpTo(query: URLSearchParams): string {
   throw new StatusError(400, "Give the newest deletion as up-to: /_ring/deleted.json has their stamps");
 }
 
-function readPlace(query: URLSearchParams): string {
+function readPath(query: URLSearchParams): string {
   const place = query.get("name") ?? "";
   const error = place === "" ? undefined : nameError(place.replace(/\/$/, ""));
   if (error !== undefined) throw new StatusError(400, error);

@@ -1,5 +1,5 @@
 /**
- * Logins: decides which session of a request counts, and stores, lists and ends logins for all servers.
+ * Logins: decides which session of a request counts, and stores, lists and revokes logins for all servers.
  *
  * Browsers send a cookie to all ports of a host, and scripts at each of these ports can set cookies. So
  * {@linkcode Logins.admit} looks at the cookies before any other part does, and leaves at most one session in them.
@@ -210,8 +210,8 @@ export class Logins {
     return this.#admitted.get(request)?.chosen;
   }
 
-  /** Refuses a request if its key, its session or its ticket may have ended while this server was away. */
-  findMissedEnd(request: WebRequest): Promise<Problem | undefined> | undefined {
+  /** Refuses a request if its key, its session or its ticket may have been revoked while this server was away. */
+  findMissedRevocation(request: WebRequest): Promise<Problem | undefined> | undefined {
     if (this.#backend.server.isCurrent) return undefined;
     const texts = [paramsOf(request).get("ticket"), request.headers["ring-ticket"]];
     const tickets = texts.flatMap((text) => decodeToken(`${text}`) ?? []);
@@ -221,7 +221,7 @@ export class Logins {
       return computer === undefined ? [login] : [login, internalNames.computers + computer];
     });
     const key = this.#keys.of(request) ?? this.#keys.get(tickets[0]?.user ?? "");
-    return this.#keys.missedEnds.find(key, files);
+    return this.#keys.missedRevocations.find(key, files);
   }
 
   /** The secret with which the tokens of this user are made; `undefined` if there is no such key. */
@@ -234,7 +234,7 @@ export class Logins {
     request: WebRequest,
     { user, computer = "", stays }: Pick<Secret, "user" | "computer"> & { readonly stays: boolean },
   ): Promise<Pick<SessionOptions, "nonce" | "seconds">> {
-    await this.#endStored(request);
+    await this.#revokeStored(request);
     await this.#makeSpace(user);
     const [id, since] = [makeNonce().slice(0, loginIdDigits), Date.now()];
     const seconds = stays ? staySeconds : sessionSeconds;
@@ -268,22 +268,22 @@ export class Logins {
     return this.#spend(usedCodes, code);
   }
 
-  /** Ends all logins of the browser that has sent a request. Returns why that has failed, if it has. */
+  /** Revokes all logins of the browser that has sent a request. Returns why that has failed, if it has. */
   async logOut(request: WebRequest, { keepsLinks = false } = {}): Promise<Problem | undefined> {
     for (const session of this.sessionsOf(request)) {
       if (keepsLinks && this.isLink(session)) continue;
       if (loginIdOf(session) === undefined) await this.#spend(logouts, session);
     }
-    return await this.#endStored(request);
+    return await this.#revokeStored(request);
   }
 
-  /** Ends the stored logins of the browser that has sent a request. */
-  async #endStored(request: WebRequest): Promise<Problem | undefined> {
+  /** Revokes the stored logins of the browser that has sent a request. */
+  async #revokeStored(request: WebRequest): Promise<Problem | undefined> {
     const ids = this.sessionsOf(request).flatMap((session) => loginIdOf(session) ?? []);
     return (await Promise.all(ids.map((id) => this.end(id)))).find(Boolean);
   }
 
-  /** Ends a login at all servers. Returns why that has failed, if it has. */
+  /** Revokes a login at all servers. Returns why that has failed, if it has. */
   async end(id: string): Promise<Problem | undefined> {
     const { answer } = await this.#backend.request({ type: "DELETE", item: internalNames.logins + id });
     // Another client may have ended it already.

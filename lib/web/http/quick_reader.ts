@@ -22,7 +22,7 @@ import {
   prepareReply,
   releaseReply,
   type Reply,
-  writePieces,
+  writeChunks,
 } from "./reply.ts";
 import { type IdleLimits, idleMsAfter, type WebRequest } from "./request.ts";
 
@@ -155,7 +155,7 @@ export class QuickReader {
         finish(isComplete);
         if (!isLast && isComplete) resume(next);
       };
-      writePieces(socket, rest, { onEnd, pace });
+      writeChunks(socket, rest, { onEnd, pace });
       return false;
     };
 

@@ -3,7 +3,7 @@
  * handler needs.
  */
 import type { Key } from "../../files/access/key.ts";
-import { findAudiences } from "../../files/access/place_audiences.ts";
+import { findAudiences } from "../../files/access/path_audiences.ts";
 import type { Admin, Backend } from "../../files/admin.ts";
 import { andThen, type Problem } from "../../files/problem.ts";
 import { assert } from "../../ring/assert.ts";
@@ -187,8 +187,8 @@ export class RingRoutes {
   showPast(call: Call, reply: PastHandler): Reply | Promise<Reply> {
     const { request, path } = call;
     // A server that lacks versions cannot tell which of them need a password.
-    return this.#guardPast(call, { mayUseStandIn: this.parts.passwords.hasSecret(request) }, (files) => {
-      if (!files.backend.server.isCurrent && files.standIn === undefined) return lacksVersions;
+    return this.#guardPast(call, { mayUseProxy: this.parts.passwords.hasSecret(request) }, (files) => {
+      if (!files.backend.server.isCurrent && files.proxy === undefined) return lacksVersions;
       return reply(files, paramsOf(request), { request, path });
     });
   }
@@ -203,8 +203,8 @@ export class RingRoutes {
     const { options, authorization } = this.parts;
     const { request, key } = call;
     if (this.#backend.server.accepts !== "all") return stopping;
-    // An action shows no version, and the stand-in keeps its permission. But it knows nothing of the limits of a key.
-    return this.#guardPast(call, { mayUseStandIn: key === undefined }, (files) => {
+    // An action shows no version, and the proxy keeps its permission. But it knows nothing of the limits of a key.
+    return this.#guardPast(call, { mayUseProxy: key === undefined }, (files) => {
       const context = { ...options, ...files, request, query: paramsOf(request) };
       return writeFor(authorization.requesterOf(request), () => action(context));
     });
@@ -213,18 +213,18 @@ export class RingRoutes {
   /** Calls `reply` with the older versions, unless the client may not use the file that the request names. */
   #guardPast(
     { request, path, key }: Call,
-    { mayUseStandIn }: { readonly mayUseStandIn: boolean },
+    { mayUseProxy }: { readonly mayUseProxy: boolean },
     reply: (files: PastFiles) => Reply | Promise<Reply>,
   ): Reply | Promise<Reply> {
-    const { passwords, handlers, findStandIn } = this.parts;
+    const { passwords, handlers, findProxy } = this.parts;
     const { files: backend } = handlers.of(key);
     const mayUse = (name: string) => passwords.mayUse(request, name, { isPast: true });
     const name = pastFileIn(request, path);
     const refusal = name === undefined
       ? undefined
       : refuseOwn(name) ?? passwords.refusalOf(request, name, { isPast: true });
-    const standIn = mayUseStandIn ? findStandIn?.() : undefined;
-    const files = { backend, mayUse, ...(standIn && { standIn }) };
+    const proxy = mayUseProxy ? findProxy?.() : undefined;
+    const files = { backend, mayUse, ...(proxy && { proxy }) };
     return andThen(refusal, (refusal) => refusal ?? reply(files));
   }
 }

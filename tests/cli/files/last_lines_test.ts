@@ -4,7 +4,7 @@ import { previewUrls } from "../../../lib/cli/files/publish.ts";
 import { refusal } from "../../../lib/client/answer.ts";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import type { SiteAddress } from "../../../lib/protocol/requests.ts";
-import { canUndo, commonName, urlOf } from "../../../lib/sync/places.ts";
+import { canUndo, commonName, urlOf } from "../../../lib/sync/ring_paths.ts";
 import { testAsOwner } from "../owner.ts";
 
 const names: [string[], string][] = [

@@ -4,7 +4,7 @@ import { markerLine, markerNameOf } from "../../../lib/protocol/internal_files/m
 import { internalNames, placeOf } from "../../../lib/protocol/internal_files/names.ts";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { withFacts } from "../../../lib/protocol/records/facts.ts";
-import { findPublic } from "../../../lib/sync/public_places.ts";
+import { findPublic } from "../../../lib/sync/public_paths.ts";
 import { type Owner, testAsOwner, testWithoutSite } from "../owner.ts";
 
 /** Sends a request such as `MOVE a/ b/` in a command of its own, as the web UI does. Returns the ID of the command. */

@@ -13,7 +13,7 @@ import { WatchedPage } from "./watched_page.ts";
 const firstLoadBytesMax = 149_044;
 
 /** The places and sizes of elements at several widths of the screen, as one list of pixels. */
-async function placesOf({ page }: WatchedPage, selector: string): Promise<number[]> {
+async function pathsOf({ page }: WatchedPage, selector: string): Promise<number[]> {
   const places = [];
   for (const width of [1440, 820, 390]) {
     await page.setViewportSize({ width, height: 844 });
@@ -48,10 +48,10 @@ Deno.test({
         await page.route("**/page.js", (route) => script.promise.then(() => route.continue()));
         await page.goto(`${await share(query)}#/servers`, { waitUntil: "commit" });
         await guest.waitForCount("#opening i:visible", tiles);
-        const [head, first] = [await page.innerText("#album"), await placesOf(guest, "#opening i, #download-all")];
+        const [head, first] = [await page.innerText("#album"), await pathsOf(guest, "#opening i, #download-all")];
         script.resolve();
         await guest.waitForCount(".tiles tbody tr:visible", tiles);
-        const last = await placesOf(guest, ".tiles tbody tr, #download-all");
+        const last = await pathsOf(guest, ".tiles tbody tr, #download-all");
         assert(first.every((pixels, index) => Math.abs(pixels - last[index]!) < 1), `${first}\n${last}`);
         assertEquals(await page.innerText("#album"), head);
         const loaded = await page.evaluate<[string, number][]>(

@@ -60,10 +60,10 @@ testOnMachine("the npm package installs a ring that runs in any folder", async (
   await Deno.mkdir(place, { recursive: true });
 
   await t.step("with the permissions of ./ring, and with unchanged arguments", async () => {
-    const standIn = `#!/bin/sh
+    const proxy = `#!/bin/sh
 case "$*" in *--permissions*) echo --allow-net=a.example ;; *) printf '%s\\n' "$@" ;; esac
 `;
-    await Deno.writeTextFile(`${place}/deno`, standIn, { mode: 0o755 });
+    await Deno.writeTextFile(`${place}/deno`, proxy, { mode: 0o755 });
     const args = ["a b", "", "--allow-all", "$(id)", "*"];
     const { stdout } = await machine.run(args, { program });
     const words = stdout.split("\n").slice(0, -1);

@@ -20,7 +20,7 @@ const needed: { ignore: boolean } = Deno.build.os === "windows"
  * Answers the question for the permissions with `RING_ANSWER`. Otherwise writes its process number, umask, directory
  * and arguments, each ended by NUL; then its environment.
  */
-const standIn = `#!/bin/sh
+const proxy = `#!/bin/sh
 if [ "$1" = --version ]; then exit 0; fi
 case "$*" in *--permissions*) echo "$RING_ANSWER"; exit "\${RING_CODE-0}" ;; esac
 printf '%s\\0' "$$" "$(umask)" "$(pwd)" "$@" '' 
@@ -57,7 +57,7 @@ async function buildHead({ parent }: { parent?: string } = {}): Promise<Setting 
   const directory = await Deno.realPath(temporary.path);
   const ring = join(directory, "ring");
   const runtime = join(directory, "deno");
-  await Deno.writeTextFile(runtime, standIn);
+  await Deno.writeTextFile(runtime, proxy);
   await writeSelfExtracting({ files: filesWith(texts), runtime, output: ring });
   const cache = join(directory, "cache");
   return { directory, ring, cache, [Symbol.dispose]: () => temporary[Symbol.dispose]() };
@@ -130,7 +130,7 @@ function unpackedDirectory(parent: string): string {
 function assertUnpacked(directory: string): void {
   const names = [...Deno.readDirSync(directory)].map((entry) => entry.name).sort();
   assertEquals(names, ["client.js", "deno", "ring.js", "start.js", "used"]);
-  assertEquals(Deno.readTextFileSync(join(directory, "deno")), standIn);
+  assertEquals(Deno.readTextFileSync(join(directory, "deno")), proxy);
   for (const [name, text] of Object.entries(texts)) {
     assertEquals(Deno.readTextFileSync(join(directory, name)), text);
   }
@@ -332,14 +332,14 @@ Deno.test("the self-extracting head takes Deno from another version only if it i
   const { ring, cache } = setting;
   // Without its end, the executable starts only if it finds Deno elsewhere.
   await Deno.truncate(ring, (await Deno.stat(ring)).size - 20);
-  const codeBeside = async (name: string, { text = standIn, mode = 0o500, uid = Deno.uid() }) => {
+  const codeBeside = async (name: string, { text = proxy, mode = 0o500, uid = Deno.uid() }) => {
     const other = join(cache, "ring", name);
     await Deno.mkdir(other, { recursive: true });
     await Deno.writeTextFile(`${other}/deno`, text, { mode });
     await Deno.chown(`${other}/deno`, uid, null);
     return (await start(ring, { env: { XDG_CACHE_HOME: cache, TMPDIR: cache } })).code;
   };
-  assertEquals(await codeBeside("0a", { text: standIn.replace("exec env", "exec pwd") }), 1);
+  assertEquals(await codeBeside("0a", { text: proxy.replace("exec env", "exec pwd") }), 1);
   assertEquals(await codeBeside("0b", { mode: 0o777 }), 1);
   if (Deno.uid() === 0) assertEquals(await codeBeside("0c", { uid: 1 }), 1);
   assertEquals(await codeBeside("0d", {}), 0);
@@ -446,7 +446,7 @@ Deno.test({
     const directory = await Deno.makeTempDir();
     try {
       const runtime = join(directory, "deno");
-      await Deno.writeTextFile(runtime, standIn);
+      await Deno.writeTextFile(runtime, proxy);
       const heads: string[] = [];
       for (const program of ["1", "2", "1"]) {
         const output = join(directory, `ring${heads.length}`);

@@ -15,7 +15,7 @@ import { putOverWeb, webUrl } from "../web_front.ts";
 
 /**
  * A body of 5 MB that takes little room in the archive: numbered copies of one block. The block has a place where a
- * piece ends (`lib/protocol/pieces.ts`), as real files have now and then.
+ * piece ends (`lib/protocol/chunks.ts`), as real files have now and then.
  */
 function blocksOf(label: string): Buffer {
   const block = createHash("shake128", { outputLength: 25_000 }).update("b").digest();

@@ -76,7 +76,7 @@ Deno.test({
         const addresses = await walkAsGuest(guest, { link, files, home });
         await openForwarded(tab, addresses);
         await renameAlbum(tab, { origin, guest, photo: late });
-        await endLogin(tab, { origin, secret, photo: late });
+        await revokeLogin(tab, { origin, secret, photo: late });
         await readPdf(tab, { origin, secret });
         await openDisguisedPages(tab, { origin, secret });
         await movePhoto(tab, { origin, secret, photo: late, film: machine.path("MOV_1.mp4") });
@@ -197,10 +197,10 @@ async function walkAsGuest(
 function misplacedTiles(html: string): string {
   const [opening] = /<div id="opening".*?(?=<table)/.exec(html) ?? [];
   return `(() => {
-    const placesOf = (selector) => all(selector).map((tile) => tile.getBoundingClientRect());
-    const real = placesOf(".tiles tbody tr");
+    const pathsOf = (selector) => all(selector).map((tile) => tile.getBoundingClientRect());
+    const real = pathsOf(".tiles tbody tr");
     all(".tiles")[0].insertAdjacentHTML("beforebegin", ${JSON.stringify(opening)});
-    const empty = placesOf("#opening i");
+    const empty = pathsOf("#opening i");
     all("#opening")[0].remove();
     return real.filter(({ x, y }, index) => Math.hypot(x - empty[index].x, y - empty[index].y) > 1).length;
   })()`;
@@ -246,7 +246,7 @@ async function renameAlbum(
 /**
  * Ends the login during an upload, in the browser that has opened the link, too. The upload waits for the next login.
  */
-async function endLogin(
+async function revokeLogin(
   tab: Tab,
   { origin, secret, photo }: { origin: string; secret: string; photo: string },
 ): Promise<void> {

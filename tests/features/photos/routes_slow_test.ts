@@ -7,7 +7,7 @@ import { RingClient } from "../../../lib/client/client.ts";
 import { Archives, selectionBytesMax } from "../../../lib/features/photos/archives.ts";
 import { formatOf } from "../../../lib/features/photos/formats/format.ts";
 import { ThumbnailMaker, waitingMax } from "../../../lib/features/photos/thumbnails/thumbnail_maker.ts";
-import { encodeKey, keyFileOf, placesOfLink } from "../../../lib/protocol/internal_files/access_key.ts";
+import { encodeKey, gpsFieldsOfLink, keyFileOf } from "../../../lib/protocol/internal_files/access_key.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
 import { ip, Ring } from "../../server/ring.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -278,7 +278,7 @@ testWithNet("a link with hide-places leaves out places at every door, and refuse
 
 Deno.test("a server that ignores sendsOthers still finds that a new link hides places", () => {
   const key = { read: ["a/"], write: [], nonce: "0".repeat(32) };
-  const { version, hidesPlaces } = JSON.parse(encodeKey({ ...key, ...placesOfLink(key, undefined) }));
+  const { version, hidesPlaces } = JSON.parse(encodeKey({ ...key, ...gpsFieldsOfLink(key, undefined) }));
   assertEquals([version, hidesPlaces], [5, true]);
 });
 

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import type { PlacedLock } from "../../../lib/protocol/internal_files/lock_file.ts";
+import type { LockAtPath } from "../../../lib/protocol/internal_files/lock_file.ts";
 import type { FileRequest } from "../../../lib/ring/step.ts";
 import { Locks, parseIf, sharedLocksMax, tokensIn } from "../../../lib/features/webdav/locks.ts";
 import { Resources } from "../../../lib/features/webdav/resources.ts";
@@ -100,7 +100,7 @@ Deno.test("two programs never have locks that exclude each other", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(taker, { minLength: 2, maxLength: 5 }), async (takers) => {
       const backend = new SlowBackend();
-      const held = new Set<PlacedLock>();
+      const held = new Set<LockAtPath>();
       const take = async (asked: (typeof takers)[number], name: number) => {
         // Each client uses its own `Locks`, as if it used another server.
         const locks = new Locks(new Resources(backend));
@@ -126,8 +126,8 @@ Deno.test("two programs never have locks that exclude each other", async () => {
 });
 
 /** Whether two locks cover the same file or folder, and are not both shared. */
-function areExclusive(a: PlacedLock, b: PlacedLock): boolean {
-  const covers = (above: PlacedLock, { path }: PlacedLock) =>
+function areExclusive(a: LockAtPath, b: LockAtPath): boolean {
+  const covers = (above: LockAtPath, { path }: LockAtPath) =>
     above.path === path || (above.isDeep && path.startsWith(`${above.path}/`));
   return !(a.isShared && b.isShared) && (covers(a, b) || covers(b, a));
 }

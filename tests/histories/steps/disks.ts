@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import { existsSync } from "node:fs";
 import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
 import type { RingClient } from "../../../lib/client/client.ts";
-import { PatchError } from "../../../lib/protocol/pieces.ts";
+import { PatchError } from "../../../lib/protocol/chunks.ts";
 import { chunkBytesMax } from "../../../lib/storage/body.ts";
 import { namesIn } from "../../../lib/storage/system/data_directory.ts";
 import { flipBit, sha256Of } from "../../storage/sample.ts";

@@ -30,7 +30,7 @@ import { onlyCopies } from "./only_copies.ts";
 import { slowTransfers } from "./slow_transfers.ts";
 import { backup, gc, purge, rebuild, recover, restore, revert, uncover, undo } from "./past.ts";
 import { lookAt, placelessLink, putFilm, putHeld } from "./photos.ts";
-import { getLarge, guess, putLarge } from "./pieces.ts";
+import { getLarge, guess, putLarge } from "./chunks.ts";
 import { program } from "./programs.ts";
 import { protectedPhotos } from "./protected_photos.ts";
 import { privateNamesake, publishedFolders } from "./published_folders.ts";

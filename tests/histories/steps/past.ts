@@ -123,7 +123,7 @@ export const restore: StepKind<Earlier & { readonly via: "cli" | "page" }> = {
   weight: 12,
   choose(dice) {
     const step = dice.command();
-    const place = choosePlace(dice, dice.model.steps.get(step)?.before);
+    const place = choosePath(dice, dice.model.steps.get(step)?.before);
     return { place, step, via: isFolder(place) ? dice.oneOf("cli", "page", "page") : "cli" };
   },
   plan({ place, step, via }, scene) {
@@ -282,7 +282,7 @@ export const recover: StepKind<Earlier> = {
   weight: 8,
   choose(dice) {
     const [step, lines] = dice.pick([...dice.model.backups].slice(-1));
-    return { place: choosePlace(dice, lines), step };
+    return { place: choosePath(dice, lines), step };
   },
   plan({ place, step }, scene) {
     const { actor, model, files, setup } = scene;
@@ -373,7 +373,7 @@ export async function askPage(
 }
 
 /** Everything, or a file or a folder among these files. */
-function choosePlace(dice: Dice, files: Files = new Map()): string {
+function choosePath(dice: Dice, files: Files = new Map()): string {
   return dice.pick(dice.pick([[""], [...files.keys()], foldersOf(files.keys())]));
 }
 

@@ -3,7 +3,7 @@
  * `--keep-at-least`. Each has to keep the photos, and a restore has to bring them back to the folder.
  */
 import { hash } from "node:crypto";
-import { standInsOf } from "../../../lib/protocol/wire/stand_ins.ts";
+import { proxiesOf } from "../../../lib/protocol/wire/proxies.ts";
 import type { FileRecord } from "../../../lib/ring/file_record.ts";
 import { stampMillis } from "../../../lib/ring/stamp.ts";
 import type { Actor } from "../actor.ts";
@@ -124,7 +124,7 @@ class Album {
       // A server that lacks files leaves restores to the other one.
       if (names.some((name) => server.store.look(name)?.stamp !== newestIn(this.#ring, name)?.stamp)) continue;
       const status = await server.ask(server.owner, (client) => client.status());
-      if (status !== undefined && standInsOf(status).length > 0) continue;
+      if (status !== undefined && proxiesOf(status).length > 0) continue;
       const former = listed.filter((version) => version.name === name);
       this.findings.wrongVersions.push(...await findWrongVersions(server, { name, former }));
       listed.push(...versions);

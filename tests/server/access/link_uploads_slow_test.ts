@@ -1,6 +1,6 @@
 /** The folder in which the upload of a guest lands. */
 import { assertEquals } from "@std/assert";
-import { LinkEnds } from "../../../lib/server/access/link_ends.ts";
+import { LinkTargets } from "../../../lib/server/access/link_targets.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { replaceMethod } from "../double.ts";
 import { Home } from "./link_home.ts";
@@ -57,10 +57,10 @@ testWithNet("files that a guest adds in the middle of a rename follow the album,
   const late = ["2.jpg", "3.jpg"];
   const add = async () => late.length > 0 && await home.send(`PUT _ring/add/${late.shift()}`, guest);
   using _ = replaceMethod(
-    LinkEnds.prototype,
+    LinkTargets.prototype,
     "prepare",
     (prepare) =>
-      async function (this: LinkEnds, lines) {
+      async function (this: LinkTargets, lines) {
         await add();
         const linked = await prepare.bind(this)(lines);
         await add();

@@ -5,7 +5,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { createKey, keyFileOf, passwordOf } from "../../../lib/protocol/internal_files/access_key.ts";
 import { linkNoteOf } from "../../../lib/protocol/internal_files/link_note.ts";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
-import { LinkEnds } from "../../../lib/server/access/link_ends.ts";
+import { LinkTargets } from "../../../lib/server/access/link_targets.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testWithNet } from "../../support/permission.ts";
 import { replaceMethod } from "../double.ts";
@@ -163,9 +163,9 @@ testWithNet("a folder that is only emptied keeps its links, unless it goes with 
 });
 
 testWithNet("a link ends if a server that did not know it has removed its folder", async () => {
-  const sweeps = new Map<LinkEnds, () => Promise<void>>();
-  using _ = replaceMethod(LinkEnds.prototype, "run", (run) =>
-    function (this: LinkEnds) {
+  const sweeps = new Map<LinkTargets, () => Promise<void>>();
+  using _ = replaceMethod(LinkTargets.prototype, "run", (run) =>
+    function (this: LinkTargets) {
       sweeps.set(this, () => run.call(this));
       return Promise.resolve();
     });

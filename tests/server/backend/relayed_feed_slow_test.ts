@@ -1,7 +1,7 @@
 /** Changes, lists and the trash at a full server, while a complete one is in reach. */
 import { assert, assertEquals, assertMatch, assertNotEquals, assertNotMatch, assertRejects } from "@std/assert";
 import type { RingClient } from "../../../lib/client/client.ts";
-import { PatchError } from "../../../lib/protocol/pieces.ts";
+import { PatchError } from "../../../lib/protocol/chunks.ts";
 import { KeptConnections } from "../../../lib/server/backend/kept_connections.ts";
 import { Dialler } from "../../../lib/server/peers/dialler.ts";
 import { sha256Of } from "../../../lib/storage/body.ts";

@@ -1,7 +1,7 @@
 /** Older versions of large files keep only what differs. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
-import { pieceBytesMax } from "../../../lib/protocol/pieces.ts";
+import { chunkBytesMax } from "../../../lib/protocol/chunks.ts";
 import { tryData } from "../../../lib/storage/disk/data_trial.ts";
 import { DiskSpace } from "../../../lib/storage/space/disk_space.ts";
 import type { DiskStore } from "../../../lib/storage/disk/disk_store.ts";
@@ -59,7 +59,7 @@ function damage(path: string): void {
 testInDirectory("an older version keeps only its own pieces, and has all its ranges", async (directory) => {
   await visitChain(directory, async (store) => {
     await assertCompacted(store, directory, chain);
-    assert(store.versionBytes < 2 * pieceBytesMax, `${store.versionBytes} bytes`);
+    assert(store.versionBytes < 2 * chunkBytesMax, `${store.versionBytes} bytes`);
     const body = store.openBody(sha256Of(first));
     const places = [0, 1, 70_000, 2_900_000, 3_000_000, 3_400_000, first.length - 1, first.length];
     for (const [index, start] of places.entries()) {
@@ -197,6 +197,6 @@ testInDirectory("whole versions are converted to format 8", async (directory) =>
   });
   assertEquals([formatIn(directory), tryData(directory).ownFormat], [8, 8]);
   const recovered = openDiskStore(directory, { isDamaged: true });
-  assert(recovered.versionBytes < 2 * pieceBytesMax);
+  assert(recovered.versionBytes < 2 * chunkBytesMax);
   await assertCompacted(recovered, directory, chain).finally(() => recovered.close());
 });

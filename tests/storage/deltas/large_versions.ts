@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { openSqlite } from "../../../lib/runtime/system/sqlite.ts";
-import { piecedBytesMin } from "../../../lib/protocol/pieces.ts";
+import { chunkedBytesMin } from "../../../lib/protocol/chunks.ts";
 import { purgedFolder } from "../../../lib/ring/file_record.ts";
 import { isSha256 } from "../../../lib/storage/body.ts";
 import type { DiskStore } from "../../../lib/storage/disk/disk_store.ts";
@@ -15,13 +15,13 @@ export function withInsertion(body: Uint8Array, at: number): Uint8Array {
   return Buffer.concat([body.subarray(0, at), Buffer.of(1), body.subarray(at)]);
 }
 
-export const first: Uint8Array = sampleBytes(piecedBytesMin);
+export const first: Uint8Array = sampleBytes(chunkedBytesMin);
 export const second = withInsertion(first, 0);
 export const third = withInsertion(second, 3_000_000);
 
 /** A large body that has nothing in common with any other. */
 export function unrelated(): Uint8Array {
-  return randomBytes(piecedBytesMin);
+  return randomBytes(chunkedBytesMin);
 }
 
 let lastStamp = Date.now();

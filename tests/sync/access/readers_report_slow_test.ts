@@ -4,7 +4,7 @@ import { moveFiles } from "../../../lib/cli/files/move.ts";
 import { setAcl } from "../../../lib/cli/access/private.ts";
 import { ReaderMap } from "../../../lib/client/reader_map.ts";
 import type { Acl } from "../../../lib/protocol/records/facts.ts";
-import { findMeantAmong } from "../../../lib/sync/access/meant_place.ts";
+import { findMeantAmong } from "../../../lib/sync/access/meant_path.ts";
 import { type Owner, testWithoutSite } from "../../cli/owner.ts";
 import { assertRefused } from "../../support/refusals.ts";
 

@@ -60,7 +60,7 @@ testInDirectory("a slip in a line of a private list opens nothing", async (folde
     Deno.mkdirSync(`${folder}/${name}`, { recursive: true });
   }
   Deno.writeTextFileSync(`${folder}/tax.txt`, "");
-  const placesOf = (text: string | Uint8Array) => {
+  const pathsOf = (text: string | Uint8Array) => {
     const bytes = typeof text === "string" ? new TextEncoder().encode(text) : text;
     Deno.writeFileSync(`${folder}/${privateListName}`, bytes);
     return placesIn(folder, true);
@@ -76,10 +76,10 @@ testInDirectory("a slip in a line of a private list opens nothing", async (folde
     ["", ["./", "./ ", ".", "/", "*"]],
   ];
   for (const [place, lines] of rows) {
-    for (const line of lines) assertEquals(await placesOf(line), [place], JSON.stringify(line));
+    for (const line of lines) assertEquals(await pathsOf(line), [place], JSON.stringify(line));
   }
-  await assertRejects(() => placesOf("*.txt"), Error, "name each file or folder");
-  await assertRejects(() => placesOf(Uint8Array.of(0x4c, 0xf6, 0x68)), Error, "save it as UTF-8");
+  await assertRejects(() => pathsOf("*.txt"), Error, "name each file or folder");
+  await assertRejects(() => pathsOf(Uint8Array.of(0x4c, 0xf6, 0x68)), Error, "save it as UTF-8");
 }, needsExactNames());
 
 testInDirectory("a damaged list of a backup stops an upload only if a _headers needs it", async (folder) => {

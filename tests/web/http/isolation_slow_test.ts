@@ -14,7 +14,7 @@ import { Fixture, type FixtureOptions } from "../web_server_fixture.ts";
 
 /** The bytes that a client sends after the end, and the size of the pieces in which it sends them. */
 const foreign = "DELETE /foreign HTTP/1.1\r\nHost: b\r\n\r\n".repeat(2);
-const pieceBytes = 5;
+const chunkBytes = 5;
 
 /** How many other clients send a request at the same time. */
 const othersCount = 8;
@@ -116,9 +116,9 @@ function answerAndNote(answered: string[]): Handler {
 
 /** Sends the bytes in pieces until the connection is closed. */
 async function sendInPieces(connection: HttpConnection): Promise<void> {
-  for (let start = 0; start < foreign.length; start += pieceBytes) {
+  for (let start = 0; start < foreign.length; start += chunkBytes) {
     try {
-      await connection.send(foreign.slice(start, start + pieceBytes));
+      await connection.send(foreign.slice(start, start + chunkBytes));
     } catch {
       // The server has closed the connection.
       return;

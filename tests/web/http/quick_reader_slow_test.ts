@@ -6,7 +6,7 @@ import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { QuickReader } from "../../../lib/web/http/quick_reader.ts";
-import { type Reply, writePieces } from "../../../lib/web/http/reply.ts";
+import { type Reply, writeChunks } from "../../../lib/web/http/reply.ts";
 import { WebServer } from "../../../lib/web/http/web_server.ts";
 import { Site } from "../../../lib/web/site.ts";
 import { bytesOf, sha256Of } from "../../storage/sample.ts";
@@ -24,7 +24,7 @@ const last = "GET /s.bin HTTP/1.1\r\nHost: ring.example\r\nConnection: close\r\n
 /** All bytes that a new server replies to a request sent in pieces. */
 async function answersTo(
   request: string,
-  { isQuick, pieceBytes }: { isQuick: boolean; pieceBytes: number },
+  { isQuick, chunkBytes }: { isQuick: boolean; chunkBytes: number },
 ): Promise<string> {
   const backend = new FakeBackend();
   backend.put("f.html", page);
@@ -36,10 +36,10 @@ async function answersTo(
     web.serve(isQuick ? service : { ...service, version: () => undefined });
     using connection = await HttpConnection.open(web.port);
     const bytes = encoder.encode(request + last);
-    for (let at = 0; at < bytes.length; at += pieceBytes) {
+    for (let at = 0; at < bytes.length; at += chunkBytes) {
       if (at > 0) await new Promise((resolve) => setTimeout(resolve));
       // The server may refuse the request, and close the connection before all is sent.
-      await connection.send(bytes.subarray(at, at + pieceBytes)).catch(() => {});
+      await connection.send(bytes.subarray(at, at + chunkBytes)).catch(() => {});
     }
     // The rest of an announced body never arrives.
     await connection.endSending().catch(() => {});
@@ -55,8 +55,8 @@ async function answersTo(
 }
 
 /** The answers of the quick reader and of `node:http` to the same request. */
-function askBoth(request: string, pieceBytes = Infinity): Promise<string[]> {
-  return Promise.all([true, false].map((isQuick) => answersTo(request, { isQuick, pieceBytes })));
+function askBoth(request: string, chunkBytes = Infinity): Promise<string[]> {
+  return Promise.all([true, false].map((isQuick) => answersTo(request, { isQuick, chunkBytes })));
 }
 
 const requests = Object.entries(requestKinds).map(([kind, text]) => ({
@@ -72,12 +72,12 @@ function withoutCause(answers = ""): string {
   return answers.replace(/HTTP\/1\.1 40[05] (?:(?!HTTP\/1\.1 \d)[^])*$/, "refused");
 }
 
-for (const pieceBytes of [Infinity, 37, 5]) {
-  const how = pieceBytes === Infinity ? "whole" : `in pieces of ${pieceBytes} bytes`;
+for (const chunkBytes of [Infinity, 37, 5]) {
+  const how = chunkBytes === Infinity ? "whole" : `in pieces of ${chunkBytes} bytes`;
   testWithNet(`QuickReader answers all kinds of requests as node:http does, ${how}`, async () => {
     await Promise.all(requests.map(async ({ kind, request }) => {
-      const [quick, plain] = await askBoth(request, pieceBytes);
-      if (pieceBytes === Infinity) assertEquals(quick, plain, kind);
+      const [quick, plain] = await askBoth(request, chunkBytes);
+      if (chunkBytes === Infinity) assertEquals(quick, plain, kind);
       assertEquals(withoutCause(quick), withoutCause(plain), kind);
       assert(quick?.startsWith("HTTP/1.1 "), kind);
     }));
@@ -86,7 +86,7 @@ for (const pieceBytes of [Infinity, 37, 5]) {
 
 testWithNet("a client that sends nothing after its request gets a reply that takes time", async () => {
   const { request = "" } = requests.find(({ kind }) => kind === "browser") ?? {};
-  const ask = () => answersTo(request, { isQuick: true, pieceBytes: Infinity });
+  const ask = () => answersTo(request, { isQuick: true, chunkBytes: Infinity });
   const answers = new Set(await Promise.all(Array.from({ length: 20 }, ask)));
   assertEquals(answers.size, 1);
   for (const answer of answers) assertMatch(answer, /^HTTP\/1.1 200 [^]*Content-Encoding: br/);
@@ -234,7 +234,7 @@ Deno.test("QuickReader sends the replies of one turn after it has read all reque
   for (const socket of sockets) socket.destroy();
 });
 
-Deno.test("writePieces() writes one piece after the other, and reports whether all were written", () => {
+Deno.test("writeChunks() writes one piece after the other, and reports whether all were written", () => {
   for (const takenMax of [Infinity, 2]) {
     const pieces: Uint8Array[] = [];
     const written: ((error?: Error) => void)[] = [];
@@ -246,7 +246,7 @@ Deno.test("writePieces() writes one piece after the other, and reports whether a
       },
     };
     const body = bytesOf(300_000);
-    writePieces(sink, body, { onEnd: (isComplete) => ends.push(isComplete) });
+    writeChunks(sink, body, { onEnd: (isComplete) => ends.push(isComplete) });
     for (let taken = 0; written.length > taken; taken++) {
       assertEquals(written.length, taken + 1);
       written[taken]?.(taken + 1 >= takenMax ? new Error("gone") : undefined);
@@ -292,11 +292,11 @@ testWithNet("QuickReader does not repeat a reply after a file has changed", asyn
   assertEquals((await connection.ask({ target: "/a" })).status, 404);
 });
 
-Deno.test("writePieces() writes large pieces only to a client that has taken many bytes quickly", () => {
+Deno.test("writeChunks() writes large pieces only to a client that has taken many bytes quickly", () => {
   const lengthsFor = (fastBytes: number) => {
     const lengths: number[] = [];
     const sink = { write: ({ length }: Uint8Array) => void lengths.push(length) };
-    writePieces(sink, bytesOf(2 ** 21), { onEnd() {}, pace: { fastBytes } });
+    writeChunks(sink, bytesOf(2 ** 21), { onEnd() {}, pace: { fastBytes } });
     return lengths;
   };
   assertEquals([lengthsFor(2 ** 23), lengthsFor(2 ** 24)], [[2 ** 17], [2 ** 20]]);

@@ -15,12 +15,12 @@ import { columns } from "../../output.ts";
 import { downloadCommand, findPlace, readTrash } from "./read_trash.ts";
 import { wayOfKeys } from "./whereabouts.ts";
 
-/** Lists the deleted files at a place: a file, a folder, or empty for all. With `at`, those deleted since. */
+/** Lists the deleted files at a path: a file, a folder, or empty for all. With `at`, those deleted since. */
 export async function listDeleted(
   context: CommandContext,
   { prefix: given, at }: { readonly prefix: string; readonly at?: PastTime },
 ): Promise<Outcome> {
-  await context.useStandIn();
+  await context.useProxy();
   const retry = (at: string) => `ring list ${shellWord(given || "/")} --deleted ${at}`;
   const { prefix, since } = await context.askPast(async (client) => ({
     prefix: await findPlace(client, given),

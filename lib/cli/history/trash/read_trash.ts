@@ -15,10 +15,10 @@ import { flagsOfServer } from "./whereabouts.ts";
 /** How long another server may take for each answer, in milliseconds. This machine may not reach it at all. */
 const timeoutMs = 2000;
 
-/** The deleted files at a place, as in a `DeletedAnswer`. */
+/** The deleted files at a path, as in a `DeletedAnswer`. */
 export type TrashContent = Readonly<Record<"files" | "others" | "folders", readonly DeletedFile[]>>;
 
-/** The place that a name stands for: without a slash it is a folder, if only that has deleted files. */
+/** The path that a name stands for: without a slash it is a folder, if only that has deleted files. */
 export async function findPlace(client: RingClient, name: string): Promise<string> {
   if (name === "" || name === "/") return "";
   const hasDeleted = async (prefix: string) => {
@@ -30,7 +30,7 @@ export async function findPlace(client: RingClient, name: string): Promise<strin
   return isFolderName(name) || await hasDeleted(name) || !await hasDeleted(`${name}/`) ? name : `${name}/`;
 }
 
-/** Reads all deleted files at a place. Names each live server that has more, with the `command` that asks it. */
+/** Reads all deleted files at a path. Names each live server that has more, with the `command` that asks it. */
 export async function readTrash(
   context: CommandContext,
   { command, ...query }: DeletedOptions & { readonly command: string },

@@ -27,7 +27,7 @@ export async function restoreDeleted(
   context: CommandContext,
   { name, since, dryRun, yes }: TrashSource,
 ): Promise<Outcome> {
-  await context.useStandIn();
+  await context.useProxy();
   const began = performance.now();
   const retry = (at: string) => `ring restore ${shellWord(name)} --deleted ${at} --dry-run`;
   const { prefix, time, status } = await context.askPast(async (client) => ({

@@ -1,5 +1,5 @@
 /** Lets only those downloads begin that fit on the disk. The others would fill it at each try. */
-import { piecedBytesMin } from "../../../protocol/pieces.ts";
+import { chunkedBytesMin } from "../../../protocol/chunks.ts";
 import { ifFound } from "../../../storage/system/data_directory.ts";
 import type { Bookkeeping, MirrorParts } from "../note/bookkeeping.ts";
 import type { FolderStep } from "../plan.ts";
@@ -82,7 +82,7 @@ export class DownloadSpace {
     const copyBytes = step.keep ? tree.findFacts(name)?.size ?? 0 : 0;
     if (step.from !== undefined || bodies.canShare(record)) return copyBytes;
     // An interrupted download has left a part, which takes its space already.
-    const part = record.size >= piecedBytesMin ? ifFound(() => Deno.statSync(writer.keptPathOf(name))) : undefined;
+    const part = record.size >= chunkedBytesMin ? ifFound(() => Deno.statSync(writer.keptPathOf(name))) : undefined;
     return copyBytes + Math.ceil(Math.max(0, record.size - (part?.size ?? 0)) / blockBytes) * blockBytes;
   }
 }

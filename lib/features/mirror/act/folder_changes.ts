@@ -2,7 +2,7 @@
 import pLimit from "p-limit";
 import { existsSync } from "node:fs";
 import { unlessKind } from "../../../client/ring_error.ts";
-import { piecedBytesMin } from "../../../protocol/pieces.ts";
+import { chunkedBytesMin } from "../../../protocol/chunks.ts";
 import { hasWonConflict } from "../../../protocol/records/command_kind.ts";
 import { foldersAbove, foldersOf, parentOf } from "../../../protocol/records/name.ts";
 import { conflictText } from "../../../protocol/records/command_text.ts";
@@ -356,10 +356,10 @@ export class FolderChanges {
     { ownerOnly, use }: Pick<Placing, "ownerOnly"> & { readonly use: (result: Received<Get>) => Promise<void> },
   ): Promise<void> {
     const { remote, writer, state, tree } = this.#parts;
-    const isPieced = ({ record }: Get) => record.size >= piecedBytesMin;
-    const copies = state.findContents(steps.filter(isPieced).map(({ record }) => record.sha256));
+    const isChunked = ({ record }: Get) => record.size >= chunkedBytesMin;
+    const copies = state.findContents(steps.filter(isChunked).map(({ record }) => record.sha256));
     const basesOf = (step: Get) => {
-      if (!isPieced(step)) return undefined;
+      if (!isChunked(step)) return undefined;
       const older = tree.pathOf(copies.get(step.record.sha256) ?? step.name);
       return { older, kept: writer.keptPathOf(step.name) };
     };

@@ -5,7 +5,7 @@
  * A record alone is no proof, as the server may have lost its body. So the mirror also reads some bytes of the content.
  */
 import type { RingClient } from "../../../client/client.ts";
-import { PatchError } from "../../../protocol/pieces.ts";
+import { PatchError } from "../../../protocol/chunks.ts";
 import type { ByteRange, Content } from "../../../protocol/requests.ts";
 import { blockBytes } from "../../../storage/bodies/block_checksums.ts";
 import type { Contents, MirrorParts } from "../note/bookkeeping.ts";

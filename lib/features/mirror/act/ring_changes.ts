@@ -19,7 +19,7 @@ import { exists } from "../../../sync/folder/write_file.ts";
 import { LocalError } from "../../../sync/local_error.ts";
 import { sendWhereSpace } from "../../../sync/other_server.ts";
 import { reportPrivate } from "../../../sync/report.ts";
-import { closeFolders, planPrivate } from "../../../sync/send/private_places.ts";
+import { closeFolders, planPrivate } from "../../../sync/send/private_paths.ts";
 import { type Changed, type Result, send, type SendOptions } from "../../../sync/send/send.ts";
 import type { Step } from "../../../sync/send/step.ts";
 import { isOwnLog, rewritesOfDatabases } from "../databases/database_logs.ts";
@@ -34,7 +34,7 @@ import type { Put, RingStep } from "../plan.ts";
 import { hasSwitchedBranch } from "../report/branch_switch.ts";
 import { undoText } from "../report/notes.ts";
 import { isAddition, tellAdded, tellIgnoredLines, tellNewReaders } from "../report/published_files.ts";
-import { keepPrivate, publicText } from "../start/mirrored_place.ts";
+import { keepPrivate, publicText } from "../start/mirrored_path.ts";
 import { ConflictCopies, resolveClash } from "./conflict_copies.ts";
 import { stepsToSend } from "./ring_steps.ts";
 import { type Batch, cutBatches, type Group, groupSteps, type Transfers } from "./transfers.ts";
@@ -504,7 +504,7 @@ function readTail(path: string): string {
 async function isPlain(client: RingClient, name: string): Promise<boolean> {
   const places = new Set<string>();
   const { value: record } = await client.list(name, { places }).next();
-  // The places leave out the passwords of a `_headers` beside the file.
+  // The paths leave out the passwords of a `_headers` beside the file.
   const readers = new ReaderMap();
   await client.list(name, { readers }).next();
   return record !== undefined && toName(record.name) === name && !isFromGuest(record) &&

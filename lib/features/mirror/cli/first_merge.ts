@@ -4,7 +4,7 @@ import { countText, numberText } from "../../../runtime/counts.ts";
 import { ignoring } from "../../../runtime/errors.ts";
 import { Selection } from "../../../sync/folder/selection.ts";
 import { LocalError } from "../../../sync/local_error.ts";
-import type { MirroredPlace } from "../start/mirrored_place.ts";
+import type { MirroredPath } from "../start/mirrored_path.ts";
 import { shellWord } from "../../../sync/words.ts";
 import type { CommandContext } from "../../../cli/context.ts";
 
@@ -17,7 +17,7 @@ export async function confirmMerge(
   context: CommandContext,
   { folder, place: { prefix, isPrivate }, ask = prompt }: {
     readonly folder: string;
-    readonly place: MirroredPlace;
+    readonly place: MirroredPath;
     readonly ask?: (question: string) => string | null;
   },
 ): Promise<void> {

@@ -37,7 +37,7 @@ import type { FolderStep, RingStep } from "../plan.ts";
 import { Notes } from "../report/notes.ts";
 import { checkRing, findJoined, serversIn } from "../start/known_servers.ts";
 import { guardState, identifyFolder, LostStateError, regainState } from "../start/lost_state.ts";
-import { assertSamePlace, type MirroredPlace, notePlace, placeIn, preparePlace } from "../start/mirrored_place.ts";
+import { assertSamePath, type MirroredPath, mirroredPathIn, notePath, preparePlace } from "../start/mirrored_path.ts";
 import { assertNotNested } from "../start/nested_mirrors.ts";
 import { Alarm } from "../wait/alarm.ts";
 import { judge, reportVerdict } from "../../../sync/send/judge.ts";
@@ -167,8 +167,8 @@ export async function mirrorFolder(
     if (end.aborted) break;
     makeOwnFolder(folder);
     const choose = (state: MirrorState) => {
-      const before = placeIn(state);
-      assertSamePlace(folder, { before, prefix: place.prefix });
+      const before = mirroredPathIn(state);
+      assertSamePath(folder, { before, prefix: place.prefix });
       return { ...place, isPrivate: place.isPrivate || before?.isPrivate === true };
     };
     opened = await openMirror(context, { ...flags, acceptsNewRing: false }, { ...opening, choose });
@@ -232,7 +232,7 @@ function abortAtSignal(): AbortSignal {
 }
 
 /**
- * Connects to the ring of the folder, and prepares the place there. `status` is that of a ring which was reached
+ * Connects to the ring of the folder, and prepares the path there. `status` is that of a ring which was reached
  * already.
  *
  * @throws {LocalError} if only another ring is found.
@@ -243,13 +243,13 @@ async function prepareRing(
     state: MirrorState;
     status?: StatusAnswer | undefined;
   },
-): Promise<MirroredPlace> {
+): Promise<MirroredPath> {
   const { folder: path, acceptsNewRing } = flags;
   if (context.isJoined && !acceptsNewRing) {
     const joined = findJoined(thisMachine.joined(), serversIn(state));
     if (joined !== undefined) context.useJoined(joined);
   }
-  const before = placeIn(state);
+  const before = mirroredPathIn(state);
   if (before === undefined && flags.from === undefined && !flags.isPrivate && hasSeal(path)) {
     throw new LocalError(
       `The mirror of ${quotePath(path)} has lost its state, so it does not know which folder of the ring to sync. ` +
@@ -260,7 +260,7 @@ async function prepareRing(
   const assertState = isKnown ? guardState(path, { state, place: before }) : () => {};
   const canAsk = mayAsk({ isLasting: true });
   let isConfirmed = before !== undefined || flags.dryRun || flags.yes;
-  const confirm = async (place: MirroredPlace) => {
+  const confirm = async (place: MirroredPath) => {
     if (!isConfirmed) await confirmMerge(context, { folder: path, place });
     isConfirmed = true;
   };
@@ -349,7 +349,7 @@ function prepareFolder(folder: string, { dryRun }: { dryRun: boolean }): void {
 
 interface Opening extends Pick<MirrorParts, "clock" | "watchFs"> {
   /** Chooses the folder of the ring for a mirror with this state. */
-  choose(state: MirrorState): MirroredPlace | Promise<MirroredPlace>;
+  choose(state: MirrorState): MirroredPath | Promise<MirroredPath>;
 }
 
 /** Opens a mirror at its start. While it waits for the ring, a backup may be restored, or the disk taken away. */
@@ -394,7 +394,7 @@ async function openMirror(
   if (![root, ""].includes(state.fact("root"))) await assertNotNested(path);
   const place = await choose(state);
   if (!dryRun) {
-    notePlace(state, place);
+    notePath(state, place);
     if (state.fact("root") === "") state.noteFact("root", root);
   }
   const traits = dryRun ? guessDisk(root) : prepareDisk(root);

@@ -27,7 +27,7 @@ import { findHeld, noteMarker } from "./private_folders.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import { obstacles } from "../notice/local_tree.ts";
 import type { RingStep } from "../plan.ts";
-import { keepPrivate, publicText } from "../start/mirrored_place.ts";
+import { keepPrivate, publicText } from "../start/mirrored_path.ts";
 
 /** How long a folder must be empty, or gone, before the ring is changed, in milliseconds. */
 const restMs = { mark: 500, filled: 500, gone: 2000 };

@@ -1,6 +1,6 @@
 /**
  * Recognizes the folders that were renamed on this machine, and tells the ring what has become of a folder that loses a
- * file: the fact `removes` decides whether its links stay, follow or end (`lib/files/versions/place_end.ts`).
+ * file: the fact `removes` decides whether its links stay, follow or end (`lib/files/versions/path_removal.ts`).
  *
  * A folder is the same only if its inode and its time of creation are: ext4 gives the inode of a deleted folder to the
  * next one. The state has both in one text. Where the disk does not tell them, only the moves of the files count.

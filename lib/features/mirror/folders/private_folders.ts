@@ -16,7 +16,7 @@ import type { FileRecord } from "../../../ring/file_record.ts";
 import { ignoring } from "../../../runtime/errors.ts";
 import { planAccess } from "../../../sync/access/access_plan.ts";
 import { LocalError } from "../../../sync/local_error.ts";
-import { findPublic } from "../../../sync/public_places.ts";
+import { findPublic } from "../../../sync/public_paths.ts";
 import { sendAll } from "../../../sync/send/send.ts";
 import { shellWord } from "../../../sync/words.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
@@ -39,7 +39,7 @@ export function noteCopy(name: string, parts: MirrorParts): void {
 }
 
 /** Notes whether the mirrored folder itself is private. Call this only while both sides are equal. */
-export async function notePlacePrivacy({ remote, place, state }: MirrorParts): Promise<void> {
+export async function notePathPrivacy({ remote, place, state }: MirrorParts): Promise<void> {
   if (place.isPrivate) return;
   const open = await remote.ask((client) => findPublic(client, [place.prefix]));
   state.noteFact("closed", open.length === 0 ? "true" : "");
@@ -78,7 +78,7 @@ function writeKnown(names: readonly string[], { state }: MirrorParts): void {
 }
 
 /** Looks for private folders, conflict copies of private files, and held files that are missing. */
-export async function noteMissingPlaces(parts: MirrorParts): Promise<void> {
+export async function noteMissingPaths(parts: MirrorParts): Promise<void> {
   const known = readKnown(parts);
   // The user has uploaded these held files.
   const released = new Set(known.filter((name) => parts.state.findFile(name)));

@@ -12,7 +12,7 @@
  * | unchanged     | no record of it                | it is deleted, or moved elsewhere, before the rename     |
  * | changed       | another content, or none       | it moves without a state: it is a conflict or a new file |
  */
-import { effectOf } from "../../../files/versions/place_end.ts";
+import { effectOf } from "../../../files/versions/path_removal.ts";
 import { commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
 import { foldersOf, parentOf } from "../../../protocol/records/name.ts";
@@ -260,12 +260,12 @@ async function staysLeftOut(renaming: Renaming, { tree, selection }: MirrorParts
  *
  * @throws {LocalError} while it is gone, and this folder still has its files.
  */
-export function assertPlaceExists({ path, place, tree, ring, state, selection, hasKey }: MirrorParts): void {
+export function assertPathExists({ path, place, tree, ring, state, selection, hasKey }: MirrorParts): void {
   const { prefix, isPrivate } = place;
   if (prefix === "" || ring.changed.size === 0) return;
   const newest = ring.changed.values().reduce((max, { deleted, stamp }) => !deleted && stamp > max ? stamp : max, "");
   if (!ring.changed.values().some(({ stamp }) => stamp > newest)) return;
-  const endsPlace = (record: FileRecord) => {
+  const removesPath = (record: FileRecord) => {
     if (!record.deleted) return false;
     const { type } = commandKindOf(originOf(record));
     if (!["move", "mirror", "site", "siteOff", "program", "other"].includes(type)) return false;
@@ -278,7 +278,7 @@ export function assertPlaceExists({ path, place, tree, ring, state, selection, h
       state.names().every((name) => ring.changed.get(name)?.deleted || selection.reasonForFile(name));
   const [, end] =
     ring.changed.entries().find(([name, record]) =>
-      endsPlace(record) && state.findFile(name) !== undefined &&
+      removesPath(record) && state.findFile(name) !== undefined &&
       selection.reasonForFile(name) === undefined && tree.findFacts(name) !== undefined
     ) ?? [];
   if (end === undefined || end.stamp <= newest) return;

@@ -4,7 +4,7 @@
  * none, and a key does not get those that lead out of the folders that it may write.
  */
 import { basename } from "node:path";
-import { effectOf } from "../../../files/versions/place_end.ts";
+import { effectOf } from "../../../files/versions/path_removal.ts";
 import { commandKindOf } from "../../../protocol/records/command_kind.ts";
 import { factOf } from "../../../protocol/records/facts.ts";
 import { movedTo } from "../../../protocol/records/move.ts";

@@ -22,7 +22,7 @@ import type { MirroredNames } from "../notice/mirrored_names.ts";
 import type { MirroredRing } from "../notice/mirrored_ring.ts";
 import type { Doubt, FolderStep } from "../plan.ts";
 import type { Notes, StuckReason } from "../report/notes.ts";
-import type { MirroredPlace } from "../start/mirrored_place.ts";
+import type { MirroredPath } from "../start/mirrored_path.ts";
 import type { Alarm } from "../wait/alarm.ts";
 import { beforeStart } from "../wait/waiting.ts";
 import type { FileFacts, MirrorState, SyncedFile } from "./state.ts";
@@ -49,7 +49,7 @@ export interface MirrorParts {
   readonly report: Report;
   /** The folder as the user has named it. */
   readonly path: string;
-  readonly place: MirroredPlace;
+  readonly place: MirroredPath;
   /** Whether the mirror has a key, and not the secret of the ring. */
   readonly hasKey: boolean;
   /** The name of this machine in conflict copies: that of `ring join`, or else its host name. */

@@ -74,7 +74,7 @@ export interface SyncedFolder {
 type FactName =
   /** The digest of the ring. */
   | "digest"
-  /** The place: see `mirrored_place.ts`. */
+  /** The path: see `mirrored_path.ts`. */
   | "from"
   | "private"
   /** The private folders and conflict copies in a public mirror: see `private_folders.ts`. */

@@ -6,25 +6,25 @@
  * published or shared the folder. The state keeps the answer, so a start without a network leaves out the same files.
  */
 import type { RingClient } from "../../../client/client.ts";
-import { audienceRule } from "../../../file_kinds/secret_places.ts";
+import { audienceRule } from "../../../file_kinds/secret_paths.ts";
 import { isPublished } from "../../../protocol/internal_files/privacy.ts";
 import type { Privacy } from "../../../protocol/requests.ts";
 import type { Clock } from "../../../runtime/clock.ts";
 import type { MirrorState } from "../note/state.ts";
-import type { MirroredPlace } from "../start/mirrored_place.ts";
+import type { MirroredPath } from "../start/mirrored_path.ts";
 
 /** How often the mirror asks without a reason, in milliseconds: a share link may have ended. */
 const askMs = 5 * 60_000;
 
 /** The closed names of one mirror. */
 export class MirroredAudiences {
-  readonly #place: MirroredPlace;
+  readonly #place: MirroredPath;
   readonly #clock: Clock;
   #text: string;
   #askedAt = -Infinity;
   #privacy: Privacy | undefined;
 
-  constructor(place: MirroredPlace, { state, clock }: { readonly state: MirrorState; readonly clock: Clock }) {
+  constructor(place: MirroredPath, { state, clock }: { readonly state: MirrorState; readonly clock: Clock }) {
     this.#place = place;
     this.#clock = clock;
     this.#text = place.isPrivate ? "" : state.fact("audiences");

@@ -11,7 +11,7 @@ import { databaseOf, isLog } from "../../../file_kinds/sqlite_files.ts";
 import { Turns } from "../../../runtime/turn.ts";
 import { ifFound } from "../../../storage/system/data_directory.ts";
 import { ignoreFileName, readConfidential } from "../../../sync/folder/excluded_files.ts";
-import { ListedPlaces, privateListName } from "../../../sync/folder/private_list.ts";
+import { ListedPaths, privateListName } from "../../../sync/folder/private_list.ts";
 import { readIgnoreFile, type Reason, Selection, type SelectionOptions } from "../../../sync/folder/selection.ts";
 import { exists } from "../../../sync/folder/write_file.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
@@ -242,13 +242,13 @@ export class MirroredNames {
   }
 
   /**
-   * The private places that these files are in, by the lists in their folders and above. The names are those in the
+   * The private paths that these files are in, by the lists in their folders and above. The names are those in the
    * ring.
    *
    * @throws {LocalError} if a list cannot be read.
    */
   async findListed(names: readonly string[]): Promise<Record<"places" | "moved", string[]>> {
-    const listed = new ListedPlaces();
+    const listed = new ListedPaths();
     if (names.length > 0) await listed.add(this.#tree.root, this.#ring.nameInRing(""));
     const turns = new Turns();
     for (const folder of foldersOfAll(names)) {

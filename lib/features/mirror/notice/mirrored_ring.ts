@@ -19,14 +19,14 @@ import { type Stamp, stampOwner } from "../../../ring/stamp.ts";
 import type { Clock } from "../../../runtime/clock.ts";
 import { countText } from "../../../runtime/counts.ts";
 import { forEachInTurns } from "../../../runtime/turn.ts";
-import { areInBucket } from "../../../sync/places.ts";
+import { areInBucket } from "../../../sync/ring_paths.ts";
 import type { MirrorParts } from "../note/bookkeeping.ts";
 import type { MirrorState } from "../note/state.ts";
 import { askEach, findForbidden, findNewest } from "../observe/ring_versions.ts";
 import { type Entry, isExecutable, seriesOf } from "../plan.ts";
 import type { Notes } from "../report/notes.ts";
 import { checkRing, type RingCheck, serversOf } from "../start/known_servers.ts";
-import type { MirroredPlace } from "../start/mirrored_place.ts";
+import type { MirroredPath } from "../start/mirrored_path.ts";
 import type { Alarm } from "../wait/alarm.ts";
 import { MirroredAudiences } from "./mirrored_audiences.ts";
 
@@ -42,7 +42,7 @@ const trustedMs = 1000;
 
 export type MirroredRingOptions =
   & Omit<RingCheck, "status">
-  & MirroredPlace
+  & MirroredPath
   & Pick<MirrorParts, "alarm" | "clock" | "notes">;
 
 type Marker = Pick<FileRecord, "stamp" | "deleted" | "more">;

@@ -7,7 +7,7 @@ import type { RingClient } from "../../../client/client.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { stampMillis } from "../../../ring/stamp.ts";
 import { Turns } from "../../../runtime/turn.ts";
-import { contentOf } from "../../../sync/receive_pieces.ts";
+import { contentOf } from "../../../sync/receive_chunks.ts";
 import type { Bookkeeping, Content, Contents, MirrorParts } from "../note/bookkeeping.ts";
 import { type FileFacts, firstMerge } from "../note/state.ts";
 import type { Doubt, Entry } from "../plan.ts";

@@ -3,7 +3,7 @@
  * looks empty, and people delete those.
  */
 import { basename } from "node:path";
-import { effectOf } from "../../../files/versions/place_end.ts";
+import { effectOf } from "../../../files/versions/path_removal.ts";
 import { exclusionReason } from "../../../file_kinds/excluded_names.ts";
 import { foldersOf } from "../../../protocol/records/name.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";

@@ -3,7 +3,7 @@
  *
  * 1. If the folder itself is gone, perhaps with its disk, the mirror tells the ring, and waits until it is back with
  *    its state.
- * 2. Otherwise a backup was restored, or `.ring` was deleted. The mirror begins a new state, for the same place and
+ * 2. Otherwise a backup was restored, or `.ring` was deleted. The mirror begins a new state, for the same path and
  *    ring. Without the old one, all files are doubted (`evidence.ts`).
  */
 import { openSqlite } from "../../../runtime/system/sqlite.ts";
@@ -20,7 +20,7 @@ import { dropForeignLog, Seal } from "../note/seal.ts";
 import { firstMerge, MirrorState } from "../note/state.ts";
 import { MirroredFolder } from "../notice/mirrored_folder.ts";
 import { reportFolderGone } from "../report/reporter.ts";
-import { type MirroredPlace, notePlace, placeIn } from "./mirrored_place.ts";
+import { type MirroredPath, mirroredPathIn, notePath } from "./mirrored_path.ts";
 
 /** How often to look whether the folder is back, in milliseconds. */
 const returnMs = 1000;
@@ -34,7 +34,7 @@ const restingMsMax = 120_000;
 
 /** The facts that a mirror passes from a lost state to the new one. */
 export interface Belonging {
-  readonly place: MirroredPlace;
+  readonly place: MirroredPath;
   /** The facts of the state with these names: see `state.ts`. */
   readonly root: string;
   readonly servers: string;
@@ -53,7 +53,7 @@ export class LostStateError extends Error {
 /** Returns a function that throws a {@linkcode LostStateError} unless a folder still has this open state. */
 export function guardState(
   folder: string,
-  { state, place }: { readonly state: MirrorState; readonly place: MirroredPlace },
+  { state, place }: { readonly state: MirrorState; readonly place: MirroredPath },
 ): () => void {
   const [servers, ignored] = [state.fact("servers"), state.fact("ignored")];
   const belonging = { place, root: state.fact("root"), servers, ignored, folderId: identifyFolder(folder) };
@@ -73,7 +73,7 @@ export function identifyFolder(path: string): string | undefined {
 /**
  * Waits until the folder has a state that can be opened, or `signal` aborts.
  *
- * @throws {LocalError} if a folder comes back with a damaged state that does not name the same place.
+ * @throws {LocalError} if a folder comes back with a damaged state that does not name the same path.
  */
 export async function regainState(
   parts: Pick<MirrorParts, "remote" | "report" | "path" | "clock" | "watchFs">,
@@ -117,14 +117,14 @@ export async function regainState(
 
 /**
  * Checks the state of a folder, which a copy may have mixed with the log of another state. Returns `undefined` unless
- * it is damaged. The result has its place, if that can still be read.
+ * it is damaged. The result has its path, if that can still be read.
  */
-function findDamage(folder: string): { readonly place?: MirroredPlace | undefined } | undefined {
+function findDamage(folder: string): { readonly place?: MirroredPath | undefined } | undefined {
   const path = MirroredFolder.statePath(folder);
   if (!exists(path)) return undefined;
   // Checks a copy: closing the state would remove its log, which tells the mirror that it was interrupted.
   const [copy, endings] = [`${path}.check`, ["", "-wal"]];
-  let place: MirroredPlace | undefined;
+  let place: MirroredPath | undefined;
   try {
     dropForeignLog(folder, path);
     for (const ending of endings) ifFound(() => Deno.copyFileSync(path + ending, copy + ending));
@@ -132,7 +132,7 @@ function findDamage(folder: string): { readonly place?: MirroredPlace | undefine
     // Without this, SQLite would need a file for shared memory.
     database.exec("PRAGMA locking_mode = EXCLUSIVE");
     const fact = database.prepare("SELECT value FROM facts WHERE name = ?");
-    place = placeIn({ fact: (name) => String(fact.get(name)?.value ?? "") });
+    place = mirroredPathIn({ fact: (name) => String(fact.get(name)?.value ?? "") });
     return database.prepare("PRAGMA quick_check(1)").get()?.quick_check === "ok" ? undefined : { place };
   } catch (error) {
     // The next opening reports all other errors.
@@ -172,7 +172,7 @@ function beginState(folder: string, { place, servers, ignored }: Belonging): voi
     state.noteFact("restored", firstMerge.merging);
     state.noteFact("servers", servers);
     state.noteFact("ignored", ignored);
-    notePlace(state, place);
+    notePath(state, place);
   } finally {
     state.close();
   }

@@ -1,6 +1,6 @@
 /**
  * Refuses a new or moved mirror inside or around another one. Both would send the same files: one mirror could publish
- * the private files of the other, and two mirrors of one place would copy it into itself without end.
+ * the private files of the other, and two mirrors of one path would copy it into itself without end.
  */
 import { dirname, relative, resolve } from "node:path";
 import { foldersAbove, quotePath, quoteText, toName } from "../../../protocol/records/name.ts";

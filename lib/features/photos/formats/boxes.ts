@@ -237,7 +237,7 @@ function hasGpsField(frame: Uint8Array): boolean {
     .some((number) => number >= gpsFields.first && number <= gpsFields.last);
 }
 
-/** The metadata of a track; the whole track and its samples if these may have a place. */
+/** The metadata of a track; the whole track and its samples if these may have a GPS position. */
 async function* partsOfTrack(tree: Tree, track: { readonly box: Box; readonly depth: number }): AsyncGenerator<Part> {
   const parts = await Array.fromAsync(partsOfMovie(tree, track));
   const samples = parts.filter(({ isSamples }) => isSamples);

@@ -3,7 +3,8 @@
  * Only the content counts, as a name may be wrong.
  *
  * A sidecar is a file in which a camera or a program describes a photo or a video. Each pattern asks for the structure
- * of such a file, so a text that only mentions its fields is a document. So is a list of places, such as a GPX track.
+ * of such a file, so a text that only mentions its fields is a document. So is a list of GPS positions, such as a GPX
+ * track.
  */
 // deno-lint-ignore-file no-control-regex
 import { Buffer } from "node:buffer";

@@ -37,8 +37,8 @@ export const partFinders: Partial<Record<Format, (file: Window) => AsyncIterable
 const keptBytesMax = 2 * 1024 * 1024;
 
 /**
- * Returns a reader that leaves out the place, and closes `body` when it is closed. Returns `body` itself if the file
- * is sent unchanged, and `undefined` if it is held back.
+ * Returns a reader that leaves out the GPS position, and closes `body` when it is closed. Returns `body` itself if the
+ * file is sent unchanged, and `undefined` if it is held back.
  */
 export async function removeGps(body: BodyReader, removal: GpsRemoval): Promise<BodyReader | undefined> {
   if (body.size === 0) return body;

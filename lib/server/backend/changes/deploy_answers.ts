@@ -22,7 +22,7 @@ import type {
 import { listedDeploysMax } from "../../../protocol/wire/deploy_messages.ts";
 import { type Stamp, stampMillis } from "../../../ring/stamp.ts";
 import { incomplete, waitUntil } from "../../driver/readiness.ts";
-import type { StandIns } from "../stand_in.ts";
+import type { ProxyServers } from "../proxy.ts";
 import { DeployContent, historiesIn } from "./deploy_content.ts";
 import { type DeployRecord, liveOf } from "./deploy_records.ts";
 import { planRollback } from "./rollback_plan.ts";
@@ -36,12 +36,12 @@ type Contents = ReadonlyMap<Stamp, Readonly<Record<"isInPlace" | "isGone", boole
 
 /** Answers DEPLOYS and ROLLBACK for one server. Both methods throw a {@linkcode ResourceError} to refuse. */
 export class DeployAnswers {
-  readonly #backend: Files & StandIns;
+  readonly #backend: Files & ProxyServers;
   readonly #changes: SiteChanges;
   /** The contents of the last page of deploys. The web UI asks for them often, and they take a read of all versions. */
   #lastContents: { readonly key: string; readonly contents: Promise<Contents> } | undefined;
 
-  constructor(changes: SiteChanges, backend: Files & StandIns) {
+  constructor(changes: SiteChanges, backend: Files & ProxyServers) {
     [this.#changes, this.#backend] = [changes, backend];
   }
 
@@ -125,18 +125,18 @@ export class DeployAnswers {
     }
     const { folder, label } = target;
     const keyFrom = key === undefined ? request.keyFrom : key.pastFrom(folder);
-    await waitUntil(() => backend.server.isCurrent || backend.findStandIn() !== undefined);
-    const standIn = backend.server.isCurrent ? undefined : backend.findStandIn();
-    if (standIn !== undefined) {
+    await waitUntil(() => backend.server.isCurrent || backend.findProxy() !== undefined);
+    const proxy = backend.server.isCurrent ? undefined : backend.findProxy();
+    if (proxy !== undefined) {
       if (mayUse !== undefined) {
         // The other server checks no passwords.
-        const { put, deleted } = await standIn.rollBack({ id, dryRun: true });
+        const { put, deleted } = await proxy.rollBack({ id, dryRun: true });
         await assertMayUse([...put.names, ...deleted.names, folder + headersName], {
           mayUse,
           command: `publish ${id}`,
         });
       }
-      const relayed = await standIn.rollBack({ id, ...optional("dryRun", dryRun), ...optional("keyFrom", keyFrom) });
+      const relayed = await proxy.rollBack({ id, ...optional("dryRun", dryRun), ...optional("keyFrom", keyFrom) });
       // The verdict of another server is that for the owner.
       const { verdict = {}, ...answer } = relayed;
       return key === undefined

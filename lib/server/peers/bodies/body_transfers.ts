@@ -11,14 +11,14 @@
  * body with the same upload name to the next server, which then discards its part. But if the upload has a label, all
  * servers keep their parts, and the client can go on at any of them.
  *
- * A body that a client has sent as a patch does not go round the ring. Each server fetches the pieces that it lacks
+ * A body that a client has sent as a patch does not go round the ring. Each server fetches the chunks that it lacks
  * when the record arrives (`body_fetches.ts`). Neither does a body whose bytes they have (`known_bytes.ts`).
  */
 import { addAbortListener } from "node:events";
 import type { ReceivedBody } from "../../../files/backend.ts";
 import type { NewFile, Transfer } from "../../../files/file_request.ts";
 import { optional } from "../../../protocol/field.ts";
-import { PatchError } from "../../../protocol/pieces.ts";
+import { PatchError } from "../../../protocol/chunks.ts";
 import { ConnectionError, type FrameConnection } from "../../../protocol/wire/connection.ts";
 import { encodeRequest } from "../../../protocol/wire/messages.ts";
 import { stallMs } from "../../../protocol/wire/stall.ts";
@@ -43,7 +43,7 @@ import { BodyFetches, type FetchTask, type Outcome } from "./body_fetches.ts";
 import { GrowingBody, type StoredBody } from "./growing_body.ts";
 import { KnownBytes } from "./known_bytes.ts";
 import { PartialBodies } from "./partial_bodies.ts";
-import { PieceLists } from "./piece_lists.ts";
+import { ChunkLists } from "./chunk_lists.ts";
 import { openRemoteBody } from "./remote_body.ts";
 
 /**
@@ -112,7 +112,7 @@ interface BodyTransfersOptions {
 
 /** Receives, sends and fetches the large bodies of one server. */
 export class BodyTransfers {
-  readonly lists = new PieceLists();
+  readonly lists = new ChunkLists();
   readonly replaced: ReplacedFiles;
   readonly #options: BodyTransfersOptions;
   readonly #connections: BodyConnections;

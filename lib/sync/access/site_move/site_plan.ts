@@ -46,8 +46,8 @@ import { hasStateName, repositoryOf, repositoryParts } from "../../../file_kinds
 import type { ListedFile, Privacy, ReachingKey, SiteAddress, Visitors } from "../../../protocol/requests.ts";
 import type { FileRecord } from "../../../ring/file_record.ts";
 import { numberText } from "../../../runtime/counts.ts";
-import { outermostOf } from "../../places.ts";
-import { privateFoldersOf } from "../../public_places.ts";
+import { outermostOf } from "../../ring_paths.ts";
+import { privateFoldersOf } from "../../public_paths.ts";
 import { factsChangeOf, type Step, stepOfLine } from "../../send/step.ts";
 import { shellWord } from "../../words.ts";
 
@@ -327,7 +327,7 @@ function* findGainingKeys({ keys }: RingSurvey, { site, moved, copied }: SitePla
   }
 }
 
-/** A command for the first of these places, in backticks. */
+/** A command for the first of these paths, in backticks. */
 function typed(verb: "private" | "public", places: readonly string[]): string {
   return `\`ring ${verb} ${places.slice(0, typedMax).map(shellWord).join(" ")}\``;
 }

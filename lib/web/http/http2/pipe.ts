@@ -20,10 +20,10 @@ const unsentBytesMax = 64 * 1024;
 const framingBytes = 4096;
 
 /**
- * The inner server keeps the last piece of a reply outside the budget until the client's flow control lets it pass. So a
- * connection that holds back more than `bytesMax` gets small pieces.
+ * The inner server keeps the last chunk of a reply outside the budget until the client's flow control lets it pass. So
+ * a connection that holds back more than `bytesMax` gets small chunks.
  */
-const heldBack = { bytesMax: 256 * 1024, pieceBytes: 16 * 1024 };
+const heldBack = { bytesMax: 256 * 1024, chunkBytes: 16 * 1024 };
 
 /**
  * If the inner server is silent for so many turns of the event loop, and one more for each connection, its bytes wait
@@ -119,9 +119,11 @@ export class Pipe {
     });
   }
 
-  /** The most bytes for {@linkcode reserve}. Usually one piece fills the pipe, so the first stream has the line alone. */
-  get pieceBytes(): number {
-    return this.#heldBytes + this.#innerBytes > heldBack.bytesMax ? heldBack.pieceBytes : unsentBytesMax;
+  /**
+   * The most bytes for {@linkcode reserve}. Usually one chunk fills the pipe, so the first stream has the line alone.
+   */
+  get chunkBytes(): number {
+    return this.#heldBytes + this.#innerBytes > heldBack.bytesMax ? heldBack.chunkBytes : unsentBytesMax;
   }
 
   /**

@@ -25,7 +25,7 @@ export interface Ranked {
   readonly serial: number;
 }
 
-/** A piece of a reply that can be sent. */
+/** A chunk of a reply that can be sent. */
 export interface Piece extends Ranked {
   readonly bytes: number;
   readonly isLarge: boolean;
@@ -50,9 +50,9 @@ export function isLargeDownload(contentType: string, bytes: number): boolean {
   return bytes > largeBytesMin.other && (bytes > largeBytesMin.pageType || !pageTypes.test(contentType));
 }
 
-/** Chooses the next piece of one connection. */
+/** Chooses the next chunk of one connection. */
 export class SendOrder {
-  /** How many bytes of pages come before the next piece of a large download. */
+  /** How many bytes of pages come before the next chunk of a large download. */
   #pageBytes = 0;
 
   /** `pieces` are in the order in which they began to wait. */

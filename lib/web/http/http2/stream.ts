@@ -1,7 +1,7 @@
 /**
  * One request over HTTP/2, and its reply.
  *
- * A large body goes to `Deno.serve` as a stream of pieces. It would take a whole body at once, and keep it outside
+ * A large body goes to `Deno.serve` as a stream of chunks. It would take a whole body at once, and keep it outside
  * the budget for as long as the client does not read.
  */
 import type { Socket } from "node:net";
@@ -163,7 +163,7 @@ export class Stream implements Claim {
 
   async #responseOf(reply: Reply): Promise<Response> {
     const { status, fields, body } = prepareReply(this.request, reply, this.#options.context.fields);
-    const isWhole = body instanceof Uint8Array && body.length <= this.#options.pipe.pieceBytes;
+    const isWhole = body instanceof Uint8Array && body.length <= this.#options.pipe.chunkBytes;
     if (isWhole) await this.#options.pipe.reserve(this, { bytes: body.length, isLarge: false });
     else this.#pieces = body && this.#piecesOf(body, reply.headers);
     if (this.#isCancelled) return new Response(null, { status: 503 });
@@ -188,13 +188,13 @@ export class Stream implements Claim {
         const bytes = typeof chunk === "string" ? encoder.encode(chunk) : chunk;
         const isLarge = isLargeDownload(type, Math.max(Number(length), this.#replyBytes + bytes.length));
         for (let start = 0; start < bytes.length;) {
-          const piece = bytes.subarray(start, start + this.#options.pipe.pieceBytes);
+          const piece = bytes.subarray(start, start + this.#options.pipe.chunkBytes);
           start += piece.length;
           if (!this.#isCancelled) await this.#options.pipe.reserve(this, { bytes: piece.length, isLarge });
           if (this.#isCancelled) throw new Error("The stream was cancelled");
           this.#replyBytes += piece.length;
           this.#isBlocked = true;
-          // A copy: the memory of a chunk is used again, and a piece would keep its whole body in memory.
+          // A copy: the memory of a chunk is used again, and a slice would keep its whole body in memory.
           yield new Uint8Array(piece);
           this.#isBlocked = false;
         }

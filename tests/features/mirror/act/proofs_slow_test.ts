@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { hash } from "node:crypto";
 import { cpSync } from "node:fs";
 import { startServer } from "../../../../lib/server/server.ts";
-import { findPublic } from "../../../../lib/sync/public_places.ts";
+import { findPublic } from "../../../../lib/sync/public_paths.ts";
 import { type Owner, testWithoutSite } from "../../../cli/owner.ts";
 import { ip } from "../../../server/ring.ts";
 import { asideTexts, folderTexts } from "../folder_texts.ts";

@@ -1,6 +1,6 @@
 /** A private folder in a public mirror stays private, however it is renamed. */
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { listPrivateFolders } from "../../../../lib/sync/public_places.ts";
+import { listPrivateFolders } from "../../../../lib/sync/public_paths.ts";
 import { type Owner, testWithoutSite } from "../../../cli/owner.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { PlayedMirrors } from "../played_mirrors.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { randomBytes } from "node:crypto";
 import { dirname } from "node:path";
 import { DatabaseSync } from "node:sqlite";
-import { piecedBytesMin } from "../../../../lib/protocol/pieces.ts";
+import { chunkedBytesMin } from "../../../../lib/protocol/chunks.ts";
 import { type Owner, testAsOwner } from "../../../cli/owner.ts";
 import { useSmallDisk } from "../../../histories/mirrors/small_disk.ts";
 import { folderTexts } from "../folder_texts.ts";
@@ -169,7 +169,7 @@ testAsOwner("a file that has to be read again is moved with its mode, and not do
 testAsOwner("an edited file of a renamed folder stays until its changes arrive, also over a restart", async (owner) => {
   await using mirrors = await mirrorProject(owner);
   const { b } = mirrors;
-  const text = randomBytes(piecedBytesMin / 2).toString("hex");
+  const text = randomBytes(chunkedBytesMin / 2).toString("hex");
   const edited = `more${text.slice(4)}`;
   owner.save({ "a/code/1": text });
   await mirrors.pass(1000);

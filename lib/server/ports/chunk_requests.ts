@@ -1,5 +1,5 @@
 /**
- * Answers the requests with which only the missing pieces of a large file travel (`lib/protocol/pieces.ts`).
+ * Answers the requests with which only the missing chunks of a large file travel (`lib/protocol/chunks.ts`).
  *
  * A client with a key can use a content only together with the name of a file that has it, and that the key may read. A
  * content that it may not read gets the same answer as one that does not exist. The part that a broken upload has left
@@ -12,7 +12,7 @@ import { StatusError } from "../../files/problem.ts";
 import { type AcceptOptions, findCandidates, receiveIfAccepted } from "../../files/stored_content.ts";
 import { listOrEmpty } from "../../files/walk.ts";
 import { optional } from "../../protocol/field.ts";
-import { applyPatch, areWithin, bytesIn, PatchError, readRanges } from "../../protocol/pieces.ts";
+import { applyPatch, areWithin, bytesIn, PatchError, readRanges } from "../../protocol/chunks.ts";
 import type { ClientAnswer, ClientRequest, Content, OfferAnswer } from "../../protocol/requests.ts";
 import { ConnectionError, type FrameConnection } from "../../protocol/wire/connection.ts";
 import { inlineBytesMax } from "../../ring/file_record.ts";
@@ -21,7 +21,7 @@ import { BytesReader } from "../../storage/body.ts";
 import { BodyDamagedError, type BodyReader } from "../../storage/store.ts";
 import { isTooManyOpenFiles } from "../../storage/system/disk_error.ts";
 import type { ClientAccess } from "../access/client_access.ts";
-import type { StandIns } from "../backend/stand_in.ts";
+import type { ProxyServers } from "../backend/proxy.ts";
 import type { BodyTransfers } from "../peers/bodies/body_transfers.ts";
 import { labelOf } from "../peers/bodies/partial_bodies.ts";
 import type { QueuedAnswer } from "./answer_queue.ts";
@@ -36,18 +36,18 @@ type Request<Type> = Extract<ClientRequest, { type: Type }>;
 
 const missing = { type: "ERROR", status: 404, error: "This server no longer has this content of the file" } as const;
 
-interface PieceRequestsOptions {
+interface ChunkRequestsOptions {
   readonly connection: FrameConnection;
   readonly access: ClientAccess;
-  readonly backend: Files & StandIns;
+  readonly backend: Files & ProxyServers;
   readonly transfers: BodyTransfers;
 }
 
 /** The requests of one client, or of another server. */
-export class PieceRequests {
-  readonly #options: PieceRequestsOptions;
+export class ChunkRequests {
+  readonly #options: ChunkRequestsOptions;
 
-  constructor(options: PieceRequestsOptions) {
+  constructor(options: ChunkRequestsOptions) {
     this.#options = options;
   }
 
@@ -83,7 +83,7 @@ export class PieceRequests {
     return size <= bytes + (pastBytes?.versions ?? 0);
   }
 
-  /** Lists a page of the pieces of a content. */
+  /** Lists a page of the chunks of a content. */
   async pieces(request: Request<"PIECES">): Promise<ClientAnswer> {
     const { transfers: { lists }, access: { key } } = this.#options;
     const body = this.#open(request);
@@ -112,18 +112,18 @@ export class PieceRequests {
   }
 
   /**
-   * Reads a few bytes of a content that this server lacks at its stand-in. A mirror asks for them before it replaces a
+   * Reads a few bytes of a content that this server lacks at its proxy. A mirror asks for them before it replaces a
    * file, as a proof that the ring has the older content.
    */
   async readElsewhere(request: Request<"READ">): Promise<QueuedAnswer> {
     const { backend, access: { key } } = this.#options;
     const { item, sha256, ranges } = request;
-    const standIn = backend.server.isCurrent || bytesIn(ranges) > inlineBytesMax ? undefined : backend.findStandIn();
-    if (standIn === undefined || (key !== undefined && (key.isLink || !key.mayWrite(item)))) return { answer: missing };
+    const proxy = backend.server.isCurrent || bytesIn(ranges) > inlineBytesMax ? undefined : backend.findProxy();
+    if (proxy === undefined || (key !== undefined && (key.isLink || !key.mayWrite(item)))) return { answer: missing };
     try {
-      const versions = key && versionsFor(key, { records: await standIn.versions(item) });
+      const versions = key && versionsFor(key, { records: await proxy.versions(item) });
       if (versions?.every((version) => version.sha256 !== sha256)) return { answer: missing };
-      const bytes = await standIn.read(request);
+      const bytes = await proxy.read(request);
       return { answer: { type: "READ", status: 200, size: bytes.length }, body: new BytesReader(bytes) };
     } catch (error) {
       if (error instanceof StatusError) return { answer: missing };

@@ -1,12 +1,12 @@
 /**
- * Pieces: of a large file, only the bytes travel that the receiver lacks.
+ * Chunks: of a large file, only the bytes travel that the receiver lacks.
  *
  * The receiver often has a similar content already, the **base**: the earlier version of the file, or a copy of it.
  * Every transfer between a client and a server, or between two servers, then works in the same way:
  *
- * 1. Both contents are cut into pieces ({@linkcode Cutter}). The bytes decide where a piece ends, so an inserted byte
- *    changes only one piece.
- * 2. The side that has opened the connection asks the other for its list of pieces (PIECES), and compares the two lists
+ * 1. Both contents are cut into chunks ({@linkcode Cutter}). The bytes decide where a chunk ends, so an inserted byte
+ *    changes only one chunk.
+ * 2. The side that has opened the connection asks the other for its list of chunks (PIECES), and compares the two lists
  *    ({@linkcode findCopies}). The result is a {@linkcode Patch}: the ranges that the receiver copies from its base.
  * 3. The gaps between these copies travel ({@linkcode gapsOf}): with a PUT to a server, or with a READ from one.
  * 4. The receiver joins copies and gaps ({@linkcode applyPatch}), and stores the content like any other. It always
@@ -14,38 +14,38 @@
  *
  * After a break the receiver keeps what it has joined. The next patch begins at that `offset`, with or without a base.
  *
- * A file without a base is not cut: it is sent whole, and passed on while it arrives. No list of pieces is stored.
+ * A file without a base is not cut: it is sent whole, and passed on while it arrives. No list of chunks is stored.
  *
  * A hash proves nothing: a client with a key names each content together with a file, and must be allowed to read that
- * file (`lib/server/ports/piece_requests.ts`).
+ * file (`lib/server/ports/chunk_requests.ts`).
  *
- * Uploads are in `lib/sync/send/put_file.ts`, downloads in `lib/sync/receive_pieces.ts`, and transfers between
+ * Uploads are in `lib/sync/send/put_file.ts`, downloads in `lib/sync/receive_chunks.ts`, and transfers between
  * servers in `lib/server/peers/bodies/body_fetches.ts`. Both sides have to cut alike, so the sizes and the table below
  * are part of the protocol.
  *
  * Source: Xia et al., "FastCDC", USENIX ATC 2016.
  */
 import { createHash, hash } from "node:crypto";
-import type { ByteRange, Copy, Patch, Piece, PiecesAnswer } from "./requests.ts";
+import type { ByteRange, ChunksAnswer, Copy, Patch, Piece } from "./requests.ts";
 
 /** Smaller files are always sent whole, in bytes. */
-export const piecedBytesMin = 4 * 1024 * 1024;
+export const chunkedBytesMin = 4 * 1024 * 1024;
 
-/** The size of a piece, in bytes. The last piece of a content may be smaller. */
-export const pieceBytesMin = 64 * 1024;
-export const pieceBytesMax = 512 * 1024;
+/** The size of a chunk, in bytes. The last chunk of a content may be smaller. */
+export const chunkBytesMin = 64 * 1024;
+export const chunkBytesMax = 512 * 1024;
 
-/** A piece ends where so many bits of the rolling hash are zero: on average 64 KiB after its least size. */
+/** A chunk ends where so many bits of the rolling hash are zero: on average 64 KiB after its least size. */
 const endBits = 16;
 
-/** How many bytes of its SHA-256 name a piece. */
-const pieceHashBytes = 16;
+/** How many bytes of its SHA-256 name a chunk. */
+const chunkHashBytes = 16;
 
 /** How many bytes of a content are cut for one answer to PIECES, so that the answer comes soon. */
 export const pageBytes = 32 * 1024 * 1024;
 
-/** How many pieces of a content are compared: about 16 GiB. The rest is sent whole. */
-const piecesMax = 131_072;
+/** How many chunks of a content are compared: about 16 GiB. The rest is sent whole. */
+const chunksMax = 131_072;
 
 /** How many copies a patch has: they fit into one frame. The rest is sent whole. */
 export const copiesMax = 8192;
@@ -61,9 +61,9 @@ export class PatchError extends Error {
   override readonly name = "PatchError";
 }
 
-/** Cuts a content into pieces. The result does not depend on how the content is divided into chunks. */
+/** Cuts a content into chunks. The result does not depend on how the content is divided into chunks. */
 export class Cutter {
-  /** The pieces that have ended, at most `piecesMax`. */
+  /** The chunks that have ended, at most `chunksMax`. */
   readonly pieces: Piece[] = [];
   #hash = createHash("sha256");
   #length = 0;
@@ -72,28 +72,28 @@ export class Cutter {
 
   /** Adds the next bytes. */
   update(chunk: Uint8Array): void {
-    for (let rest = chunk; rest.length > 0 && this.pieces.length < piecesMax;) {
+    for (let rest = chunk; rest.length > 0 && this.pieces.length < chunksMax;) {
       const end = this.#findEnd(rest);
       const part = rest.subarray(0, end);
       this.#hash.update(part);
       this.#length += part.length;
       rest = rest.subarray(part.length);
-      if (end !== undefined) this.#endPiece();
+      if (end !== undefined) this.#endChunk();
     }
   }
 
-  /** Ends the last piece, and returns all. */
+  /** Ends the last chunk, and returns all. */
   finish(): readonly Piece[] {
-    if (this.#length > 0) this.#endPiece();
+    if (this.#length > 0) this.#endChunk();
     return this.pieces;
   }
 
-  /** How many of these bytes complete the current piece; `undefined` if it goes on after them. */
+  /** How many of these bytes complete the current chunk; `undefined` if it goes on after them. */
   #findEnd(bytes: Uint8Array): number | undefined {
-    const room = pieceBytesMax - this.#length;
+    const room = chunkBytesMax - this.#length;
     const limit = Math.min(bytes.length, room);
     let rolling = this.#rolling;
-    for (let index = Math.max(0, pieceBytesMin - this.#length); index < limit; index++) {
+    for (let index = Math.max(0, chunkBytesMin - this.#length); index < limit; index++) {
       rolling = (rolling << 1) + gears[bytes[index]!]! | 0;
       if (rolling >>> 32 - endBits === 0) return index + 1;
     }
@@ -101,8 +101,8 @@ export class Cutter {
     return limit === room ? room : undefined;
   }
 
-  #endPiece(): void {
-    const name = this.#hash.digest().subarray(0, pieceHashBytes).toString("base64url");
+  #endChunk(): void {
+    const name = this.#hash.digest().subarray(0, chunkHashBytes).toString("base64url");
     this.pieces.push({ hash: name, length: this.#length });
     this.#hash = createHash("sha256");
     this.#length = 0;
@@ -110,13 +110,13 @@ export class Cutter {
   }
 }
 
-/** Collects the pieces of a content of `size` bytes. `ask` returns the page that begins at a byte. */
-export async function collectPieces(
+/** Collects the chunks of a content of `size` bytes. `ask` returns the page that begins at a byte. */
+export async function collectChunks(
   size: number,
-  ask: (from: number) => Promise<PiecesAnswer["pieces"]>,
+  ask: (from: number) => Promise<ChunksAnswer["pieces"]>,
 ): Promise<readonly Piece[]> {
   const pieces: Piece[] = [];
-  for (let from = 0; from < size && pieces.length < piecesMax;) {
+  for (let from = 0; from < size && pieces.length < chunksMax;) {
     const page = await ask(from);
     if (page.length === 0) break;
     for (const piece of page) {
@@ -141,7 +141,7 @@ export function findCopies(wanted: readonly Piece[], base: readonly Piece[]): re
   const copies: { at: number; from: number; length: number }[] = [];
   let [at, next] = [0, 0];
   for (const { hash, length } of wanted) {
-    // Prefers the piece after the last match, so that a run of equal pieces is one copy.
+    // Prefers the chunk after the last match, so that a run of equal chunks is one copy.
     const index = base[next]?.hash === hash ? next : indexes.get(hash) ?? -1;
     const [from, last] = [starts[index], copies.at(-1)];
     if (from !== undefined && base[index]?.length === length) {

@@ -5,7 +5,7 @@ import { deleteFiles } from "../../../lib/cli/files/delete.ts";
 import { RingClient } from "../../../lib/client/client.ts";
 import { commandId } from "../../../lib/protocol/records/command_id.ts";
 import { Secret } from "../../../lib/protocol/wire/secret.ts";
-import { standInsOf } from "../../../lib/protocol/wire/stand_ins.ts";
+import { proxiesOf } from "../../../lib/protocol/wire/proxies.ts";
 import { stampMillis } from "../../../lib/ring/stamp.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { main } from "../../../main.ts";
@@ -49,7 +49,7 @@ async function startFull(stack: AsyncDisposableStack, secret?: Secret) {
   await put(deploy, "page", 70_000);
   await deploy.delete("old");
   const atFull = await connect(full.address);
-  await eventually(async () => standInsOf(await atFull.status()).length === 1);
+  await eventually(async () => proxiesOf(await atFull.status()).length === 1);
   const sizes = async () =>
     Object.fromEntries((await Array.fromAsync(other.list())).map(({ name, size }) => [name, size]));
   return { full, other, id, before, stamp, sizes };

@@ -1,6 +1,6 @@
 /** The place of a mirror: private folders, and what a mirror says about who can read its files. */
 import { assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
-import { choosePlace, type MirroredPlace } from "../../../../lib/features/mirror/start/mirrored_place.ts";
+import { choosePath, type MirroredPath } from "../../../../lib/features/mirror/start/mirrored_path.ts";
 import { toName } from "../../../../lib/protocol/records/name.ts";
 import { testWithoutSite } from "../../../cli/owner.ts";
 
@@ -8,8 +8,8 @@ Deno.test("flags, the last start and the secret choose the place", () => {
   const [whole, open] = [{ prefix: toName(""), isPrivate: false }, { prefix: toName("a/"), isPrivate: false }];
   const [own, other] = [{ prefix: toName("Docs/"), isPrivate: true }, { prefix: toName("a/"), isPrivate: true }];
   const rows: readonly [
-    given: { from?: string; isPrivate?: true; before?: MirroredPlace; hasSecret?: false },
-    chosen: MirroredPlace | string,
+    given: { from?: string; isPrivate?: true; before?: MirroredPath; hasSecret?: false },
+    chosen: MirroredPath | string,
   ][] = [
     [{ isPrivate: true }, own],
     [{ isPrivate: true, from: "a/" }, other],
@@ -31,7 +31,7 @@ Deno.test("flags, the last start and the secret choose the place", () => {
   ];
   for (const [{ before, hasSecret = true, ...flags }, chosen] of rows) {
     const choose = () =>
-      choosePlace(
+      choosePath(
         { folder: "/home/ada/Docs/", isPrivate: false, ...flags },
         { before, hasSecret },
       );

@@ -1,7 +1,7 @@
 /**
- * The place of a mirror: the folder of the ring that it mirrors, and whether that is private.
+ * The path of a mirror: the folder of the ring that it mirrors, and whether that is private.
  *
- * 1. The first start chooses the place: by its flags. Without them, a ring with a secret gets the private folder
+ * 1. The first start chooses the path: by its flags. Without them, a ring with a secret gets the private folder
  *    with the name of the local one.
  * 2. The state remembers it, so later starts need no `--to`. A private mirror stays private, also when it starts
  *    without `--private`.
@@ -19,24 +19,24 @@ import type { StatusAnswer, Visitors } from "../../../protocol/requests.ts";
 import { reportKeys } from "../../../sync/access/readers_report.ts";
 import { isInSite } from "../../../sync/deploy/spared_files.ts";
 import { LocalError } from "../../../sync/local_error.ts";
-import { areInBucket, urlOf } from "../../../sync/places.ts";
-import { findPrivateAbove, findPublic } from "../../../sync/public_places.ts";
+import { areInBucket, urlOf } from "../../../sync/ring_paths.ts";
+import { findPrivateAbove, findPublic } from "../../../sync/public_paths.ts";
 import type { Report } from "../../../sync/report.ts";
 import { claimFolder } from "../../../sync/send/marked_folders.ts";
-import { assertHasSecret } from "../../../sync/send/private_places.ts";
+import { assertHasSecret } from "../../../sync/send/private_paths.ts";
 import { shellWord } from "../../../sync/words.ts";
 import type { MirrorState } from "../note/state.ts";
 
 /** The part of the ring that a folder mirrors. */
-export interface MirroredPlace {
+export interface MirroredPath {
   /** The folder of the ring: empty for all files, or with a slash at its end. */
   readonly prefix: Name;
   /** Whether the mirror keeps that folder private, and takes all of a person's files. */
   readonly isPrivate: boolean;
 }
 
-/** The place that the user asks for. */
-export interface WantedPlace {
+/** The path that the user asks for. */
+export interface WantedPath {
   /** The local folder. */
   readonly folder: string;
   /** The folder of the ring, with a slash at its end. */
@@ -44,29 +44,29 @@ export interface WantedPlace {
   readonly isPrivate: boolean;
 }
 
-/** The place that the state has; `undefined` before the first start. */
-export function placeIn(state: Pick<MirrorState, "fact">): MirroredPlace | undefined {
+/** The path that the state has; `undefined` before the first start. */
+export function mirroredPathIn(state: Pick<MirrorState, "fact">): MirroredPath | undefined {
   const from = state.fact("from");
   if (from === "") return undefined;
   return { prefix: toName(from === "/" ? "" : from), isPrivate: state.fact("private") !== "" };
 }
 
-/** Stores the place in the state. */
-export function notePlace(state: MirrorState, { prefix, isPrivate }: MirroredPlace): void {
+/** Stores the path in the state. */
+export function notePath(state: MirrorState, { prefix, isPrivate }: MirroredPath): void {
   // First: the state of a private mirror must never look like that of a public one.
   if (isPrivate) state.noteFact("private", "true");
   state.noteFact("from", prefix || "/");
 }
 
 /**
- * Decides about the place. `before` is that of the last start.
+ * Decides about the path. `before` is that of the last start.
  *
- * @throws {LocalError} if the folder is the mirror of another place.
+ * @throws {LocalError} if the folder is the mirror of another path.
  */
-export function choosePlace(
-  { folder, from, isPrivate: isAsked }: WantedPlace,
-  { before, hasSecret }: { readonly before: MirroredPlace | undefined; readonly hasSecret: boolean },
-): MirroredPlace {
+export function choosePath(
+  { folder, from, isPrivate: isAsked }: WantedPath,
+  { before, hasSecret }: { readonly before: MirroredPath | undefined; readonly hasSecret: boolean },
+): MirroredPath {
   const name = basename(resolve(folder));
   const own = nameError(name) === undefined && !isInternalFile(`${name}/`) ? `${name}/` : undefined;
   const isPrivate = isAsked || (before?.isPrivate ?? (hasSecret && from === undefined));
@@ -77,18 +77,18 @@ export function choosePlace(
     throw new LocalError("A private mirror needs a folder of the ring: add --to NAME/ --private");
   }
   const prefix = toName(given);
-  assertSamePlace(folder, { before, prefix });
+  assertSamePath(folder, { before, prefix });
   return { prefix, isPrivate };
 }
 
 /**
- * Checks that a folder is no mirror of another place.
+ * Checks that a folder is no mirror of another path.
  *
  * @throws {LocalError} if it is.
  */
-export function assertSamePlace(
+export function assertSamePath(
   folder: string,
-  { before, prefix }: { readonly before: MirroredPlace | undefined; readonly prefix: Name },
+  { before, prefix }: { readonly before: MirroredPath | undefined; readonly prefix: Name },
 ): void {
   if (before === undefined || before.prefix === prefix) return;
   throw new LocalError(
@@ -104,25 +104,25 @@ const visitorTexts: Readonly<Record<Visitors, string>> = {
 };
 
 /**
- * Chooses the place at a start, makes it private if need be, and says who can read it. `isNew` tells that the folder
+ * Chooses the path at a start, makes it private if need be, and says who can read it. `isNew` tells that the folder
  * has not been a mirror of this ring.
  *
  * @throws {LocalError} if it cannot be mirrored, or cannot be private.
  */
 export async function preparePlace(
   context: Remote & Report,
-  action: WantedPlace & { readonly dryRun: boolean },
+  action: WantedPath & { readonly dryRun: boolean },
   { before, status, isNew, confirm }: {
-    readonly before: MirroredPlace | undefined;
+    readonly before: MirroredPath | undefined;
     readonly status: StatusAnswer;
     readonly isNew: boolean;
-    /** Called before the ring is changed. Throws if the user does not want this place. */
-    readonly confirm?: (place: MirroredPlace) => Promise<void>;
+    /** Called before the ring is changed. Throws if the user does not want this path. */
+    readonly confirm?: (place: MirroredPath) => Promise<void>;
   },
-): Promise<MirroredPlace> {
+): Promise<MirroredPath> {
   const { folder, dryRun } = action;
   const hasSecret = (await context.connectOptions()).secret !== undefined;
-  const place = choosePlace(action, { before, hasSecret });
+  const place = choosePath(action, { before, hasSecret });
   const { prefix, isPrivate } = place;
   if (areInBucket([{ name: prefix }], status.mounts)) {
     throw new LocalError(`Cannot mirror ${prefix}: its files are in a bucket, which keeps no versions`);

@@ -1,9 +1,9 @@
 /** Tells the owner who can read a file or a folder, and what a link to it would open. */
-import { isPrivatePlace } from "../../files/access/private_folders.ts";
+import { isPrivatePath } from "../../files/access/private_folders.ts";
 import type { SiteRules } from "../../files/access/site_rules.ts";
 import type { Files } from "../../files/backend.ts";
 import { unlessUnlisted, walk } from "../../files/walk.ts";
-import type { SharedPlace } from "../../protocol/http_replies.ts";
+import type { SharedPath } from "../../protocol/http_replies.ts";
 import { isClosing } from "../../protocol/internal_files/marker.ts";
 import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
 import { foldersAbove } from "../../protocol/records/name.ts";
@@ -11,17 +11,17 @@ import { foldersAbove } from "../../protocol/records/name.ts";
 /** How many private folders are named. */
 const namedMax = 100;
 
-/** Finds the facts about a place; `undefined` if the server cannot list all files now. */
-export async function describePlace(backend: Files, place: string): Promise<SharedPlace | undefined> {
+/** Finds the facts about a path; `undefined` if the server cannot list all files now. */
+export async function describePath(backend: Files, place: string): Promise<SharedPath | undefined> {
   const hasMarks = backend.privacy.now.site === undefined;
   const privateInside = hasMarks && isFolder(place) ? await unlessUnlisted(findPrivateInside(backend, place)) : [];
   if (privateInside === undefined) return undefined;
-  if (isPrivatePlace(backend, place)) return { isPrivate: true, privateInside };
+  if (isPrivatePath(backend, place)) return { isPrivate: true, privateInside };
   const site = findSite(backend, place);
   return { isPrivate: false, privateInside, ...(site && { site }) };
 }
 
-/** Whether visitors need a password for a place. Reads no `_headers` in the folder `outside`. */
+/** Whether visitors need a password for a path. Reads no `_headers` in the folder `outside`. */
 export async function hasPassword(
   place: string,
   { rules, ...options }: { readonly rules: SiteRules; readonly outside?: string },
@@ -31,7 +31,7 @@ export async function hasPassword(
   return guard !== undefined && "users" in guard.protection;
 }
 
-/** Whether a place is a folder, or all files. */
+/** Whether a path is a folder, or all files. */
 export function isFolder(place: string): boolean {
   return place === "" || place.endsWith("/");
 }
@@ -49,10 +49,10 @@ async function findPrivateInside(backend: Files, folder: string): Promise<readon
 }
 
 /** A site is the folder of a host name, or a folder with a start page that everybody can read. */
-function findSite(backend: Files, place: string): SharedPlace["site"] {
+function findSite(backend: Files, place: string): SharedPath["site"] {
   const hasStartPage = (folder: string) => {
     const record = backend.look(`${folder}index.html`);
-    return record !== undefined && !record.deleted && !isPrivatePlace(backend, record.name);
+    return record !== undefined && !record.deleted && !isPrivatePath(backend, record.name);
   };
   const served = (backend.status().sites ?? []).map(({ folder }) => folder).filter((folder) => folder !== "");
   const isWhole = isFolder(place)

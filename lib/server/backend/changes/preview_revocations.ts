@@ -1,6 +1,6 @@
 /**
- * The ends of previews before their week is over. A preview ends if somebody withdraws it, or a later one of its name,
- * and with the key or the computer that has made it.
+ * The revocations of previews before their week is over. A preview ends if somebody withdraws it, or a later one of its
+ * name, and with the key or the computer that has made it.
  *
  * A withdrawal is an internal file, so a server that was away gets it, too. All previews of a name share that file.
  */
@@ -27,7 +27,7 @@ export interface FoundPreview {
   readonly facts: PreviewFacts;
 }
 
-export class PreviewEnds {
+export class PreviewRevocations {
   readonly #backend: Files;
   readonly #computers: Computers;
 
@@ -52,7 +52,7 @@ export class PreviewEnds {
     return isForgotten ? "This preview has ended with the access of the computer that made it" : undefined;
   }
 
-  /** Ends a preview that has not ended, and the earlier ones of its name. */
+  /** Revokes a preview that has not ended, and the earlier ones of its name. */
   async withdraw(preview: FoundPreview): Promise<FileAnswer> {
     const backend = this.#backend;
     const more = withFacts(undefined, { endsPreviews: preview.facts.until });

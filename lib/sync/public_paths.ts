@@ -1,4 +1,4 @@
-/** Public places: finds out what everybody can read, and which folders are private. */
+/** Public paths: finds out what everybody can read, and which folders are private. */
 import type { RingClient } from "../client/client.ts";
 import { isClosing } from "../protocol/internal_files/marker.ts";
 import { internalNames, placeOf } from "../protocol/internal_files/names.ts";

@@ -1,10 +1,10 @@
 /**
- * Downloads a large file so that only the bytes travel that this machine lacks (`lib/protocol/pieces.ts`). If the
+ * Downloads a large file so that only the bytes travel that this machine lacks (`lib/protocol/chunks.ts`). If the
  * connection breaks, the download goes on over a new one, as long as it makes progress.
  */
 import type { Download, RingClient } from "../client/client.ts";
 import type { Remote } from "../client/remote.ts";
-import { applyPatch, Cutter, findCopies, gapsOf, PatchError, patchFrom } from "../protocol/pieces.ts";
+import { applyPatch, Cutter, findCopies, gapsOf, PatchError, patchFrom } from "../protocol/chunks.ts";
 import type { ByteRange, Copy, Piece } from "../protocol/requests.ts";
 import { inlineBytesMax } from "../ring/file_record.ts";
 import { Breaks } from "./breaks.ts";
@@ -13,7 +13,7 @@ import { recoverPart } from "./folder/part_files.ts";
 import { openFile, type UploadSource } from "./folder/read_file.ts";
 import { LocalError, localFailure } from "./local_error.ts";
 
-/** The local files that may have pieces of a file. They need not exist. */
+/** The local files that may have chunks of a file. They need not exist. */
 export interface Bases {
   /** An older version of the file, or a copy. */
   readonly older: string | undefined;
@@ -99,7 +99,7 @@ class Base implements Disposable {
   readonly #files: UploadSource[] = [];
   #cutting: Promise<readonly Piece[]> | undefined;
 
-  /** Cuts the files while the list of the wanted pieces arrives, and finds the copies. */
+  /** Cuts the files while the list of the wanted chunks arrives, and finds the copies. */
   async compare(wanted: Promise<readonly Piece[]>, paths: readonly string[]): Promise<readonly Copy[]> {
     const cutting = this.#cutting ??= this.#cut(paths);
     return findCopies(...await Promise.all([wanted, cutting]).finally(() => cutting));
@@ -127,7 +127,7 @@ class Base implements Disposable {
       this.#files.push(file);
       for await (const chunk of this.read({ start, end: start + file.size })) cutter.update(chunk);
       start += file.size;
-      // No piece is in two files.
+      // No chunk is in two files.
       cutter.finish();
     }
     return cutter.pieces;

@@ -4,22 +4,22 @@ import { Buffer } from "node:buffer";
 import {
   applyPatch,
   bytesIn,
-  collectPieces,
+  chunkBytesMax,
+  chunkBytesMin,
+  collectChunks,
   copiesMax,
   Cutter,
   findCopies,
   gapsOf,
   PatchError,
   patchFrom,
-  pieceBytesMax,
-  pieceBytesMin,
   type ReadRange,
   readRanges,
-} from "../../lib/protocol/pieces.ts";
+} from "../../lib/protocol/chunks.ts";
 import type { Patch, Piece } from "../../lib/protocol/requests.ts";
-import { readPatch } from "../../lib/protocol/wire/piece_messages.ts";
+import { readPatch } from "../../lib/protocol/wire/chunk_messages.ts";
 import { ProtocolError } from "../../lib/protocol/wire/protocol_error.ts";
-import { PieceLists } from "../../lib/server/peers/bodies/piece_lists.ts";
+import { ChunkLists } from "../../lib/server/peers/bodies/chunk_lists.ts";
 import { BytesReader } from "../../lib/storage/body.ts";
 import { sampleBytes, sha256 } from "../e2e/sample.ts";
 import fc from "../support/property.ts";
@@ -51,15 +51,15 @@ Deno.test("the pieces of a content never change, as other versions have to cut a
 });
 
 Deno.test("pieces have a bounded size, and do not depend on the chunks", () => {
-  const chunkBytes = fc.oneof(fc.integer({ min: 999, max: size }), fc.constant(pieceBytesMin));
+  const chunkBytes = fc.oneof(fc.integer({ min: 999, max: size }), fc.constant(chunkBytesMin));
   fc.assert(
     fc.property(fc.nat(), fc.nat(size), chunkBytes, (seed, zeros, chunkBytes) => {
       const bytes = sampleBytes(size, seed).fill(0, 0, zeros);
       const pieces = cut(bytes, chunkBytes);
       assertEquals(pieces, cut(bytes));
       assertEquals(pieces.reduce((sum, { length }) => sum + length, 0), size);
-      assert(pieces.every(({ length }) => length <= pieceBytesMax));
-      assert(pieces.slice(0, -1).every(({ length }) => length >= pieceBytesMin));
+      assert(pieces.every(({ length }) => length <= chunkBytesMax));
+      assert(pieces.slice(0, -1).every(({ length }) => length >= chunkBytesMin));
     }),
     { numRuns: 10 },
   );
@@ -76,7 +76,7 @@ Deno.test("a patch makes the wanted content from any offset on, and an edit cost
       const gaps = readRanges(gapsOf(patch), readerOf(wanted));
       const joined = await join(patch, { base: readerOf(base), gaps });
       assertEquals(sha256(joined), sha256(wanted.subarray(offset)));
-      assert(bytesIn(gapsOf(patch)) <= 2 * pieceBytesMax);
+      assert(bytesIn(gapsOf(patch)) <= 2 * chunkBytesMax);
     }),
     { numRuns: 15 },
   );
@@ -91,13 +91,13 @@ Deno.test("a run of equal pieces is one copy, and a patch has a bounded number o
 
 Deno.test("the pages of a large body have the same pieces as the whole", async () => {
   const bytes = sampleBytes(33 * 1024 * 1024);
-  const [lists, body] = [new PieceLists(), new BytesReader(bytes, { isOwn: true })];
-  const paged = await collectPieces(body.size, (start) => lists.page(body, { sha256: "", start }));
+  const [lists, body] = [new ChunkLists(), new BytesReader(bytes, { isOwn: true })];
+  const paged = await collectChunks(body.size, (start) => lists.page(body, { sha256: "", start }));
   assertEquals(paged, cut(bytes));
 });
 
 Deno.test("pieces, gaps and bases of a wrong size are refused", async () => {
-  await assertRejects(() => collectPieces(5, () => Promise.resolve(cut(base))), PatchError);
+  await assertRejects(() => collectChunks(5, () => Promise.resolve(cut(base))), PatchError);
   const patch = { size: 20, offset: 0, copies: [{ at: 5, from: 0, length: 10 }] };
   const bytes = (end: number) => readerOf(base)({ start: 0, end });
   for (const [baseBytes, gapBytes] of [[10, 9], [10, 11], [9, 10]] as const) {

@@ -1,8 +1,8 @@
 /** Downloads of large files: only changes travel, and a download goes on after a break. */
 import { assert, assertEquals } from "@std/assert";
 import { RingClient } from "../../lib/client/client.ts";
-import { piecedBytesMin } from "../../lib/protocol/pieces.ts";
-import { PieceRequests } from "../../lib/server/ports/piece_requests.ts";
+import { chunkedBytesMin } from "../../lib/protocol/chunks.ts";
+import { ChunkRequests } from "../../lib/server/ports/chunk_requests.ts";
 import { keptPathIn } from "../../lib/sync/folder/part_files.ts";
 import { sampleBytes, sha256 } from "../e2e/sample.ts";
 import { replaceMethod } from "../server/double.ts";
@@ -28,7 +28,7 @@ for (const [command, path] of commands) {
   Deno.test(`${command} goes on after breaks, and later gets only changes`, permissions, async () => {
     await using owner = await LargeOwner.start();
     const { line } = owner;
-    const longer = sampleBytes(piecedBytesMin + 2_000_000);
+    const longer = sampleBytes(chunkedBytesMin + 2_000_000);
     await owner.store("docs/a", longer);
     await owner.store("docs/b", Uint8Array.of(1));
     // The line goes down after three breaks.
@@ -146,8 +146,8 @@ Deno.test("wrong pieces of a server do not get into a file", permissions, async 
   await using owner = await LargeOwner.start();
   await owner.store("a", edited);
   owner.write("a", large);
-  using _ = replaceMethod(PieceRequests.prototype, "pieces", (pieces) =>
-    async function (this: PieceRequests, request) {
+  using _ = replaceMethod(ChunkRequests.prototype, "pieces", (pieces) =>
+    async function (this: ChunkRequests, request) {
       const answer = await pieces.call(this, request);
       return answer.type === "PIECES" ? { ...answer, pieces: answer.pieces.toReversed() } : answer;
     });

@@ -1,11 +1,11 @@
 /**
- * Asks a stand-in (`lib/protocol/wire/stand_ins.ts`) about older versions, for the web UI, the keys and the mirrors of
+ * Asks a proxy (`lib/protocol/wire/proxies.ts`) about older versions, for the web UI, the keys and the mirrors of
  * a server that lacks files.
  *
- * The stand-in gets the requests of a client with the ring's secret. It also carries out the changes: only a server
+ * The proxy gets the requests of a client with the ring's secret. It also carries out the changes: only a server
  * that has the older versions knows who could read them.
  */
-import type { ChangeOptions, Refused, StandIn } from "../../files/backend.ts";
+import type { ChangeOptions, ProxyServer, Refused } from "../../files/backend.ts";
 import { currentRequester } from "../../files/client_changes.ts";
 import { StatusError } from "../../files/problem.ts";
 import { encodeList } from "../../protocol/change_list.ts";
@@ -19,22 +19,22 @@ import { askOn } from "../peers/dialler.ts";
 import type { KeptConnections } from "./kept_connections.ts";
 import type { LowerParts } from "./lower_parts.ts";
 
-/** The parameter of a method of {@linkcode StandIn}. */
-type Ask<Method extends keyof StandIn> = Parameters<StandIn[Method]>[0];
+/** The parameter of a method of {@linkcode ProxyServer}. */
+type Ask<Method extends keyof ProxyServer> = Parameters<ProxyServer[Method]>[0];
 
-type StandInOptions = Pick<LowerParts, "dialler" | "fetcher"> & { readonly connections: KeptConnections };
+type ProxyOptions = Pick<LowerParts, "dialler" | "fetcher"> & { readonly connections: KeptConnections };
 
 /** Finds the server that answers about older versions while this one is full. */
-export interface StandIns {
-  findStandIn(): RemoteStandIn | undefined;
+export interface ProxyServers {
+  findProxy(): RemoteProxy | undefined;
 }
 
-/** The stand-in at an address. */
-export class RemoteStandIn implements StandIn {
-  readonly #options: StandInOptions;
+/** The proxy at an address. */
+export class RemoteProxy implements ProxyServer {
+  readonly #options: ProxyOptions;
   readonly #address: Address;
 
-  constructor(address: Address, options: StandInOptions) {
+  constructor(address: Address, options: ProxyOptions) {
     this.#options = options;
     this.#address = address;
   }
@@ -167,7 +167,7 @@ function hasType<Type extends string>(
   return answer.type === type;
 }
 
-/** The command of the client whose request is being handled, for the log of the stand-in. */
+/** The command of the client whose request is being handled, for the log of the proxy. */
 function currentCommand(): InCommand {
   const { command, what, kind } = currentRequester() ?? {};
   return { ...(command && { command }), ...(what && { what: shortenWhat(what), kind }) };

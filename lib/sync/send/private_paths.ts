@@ -1,4 +1,4 @@
-/** Private places: the folders and files of an upload that a private list names (`lib/sync/folder/private_list.ts`). */
+/** Private paths: the folders and files of an upload that a private list names (`lib/sync/folder/private_list.ts`). */
 import type { RingClient } from "../../client/client.ts";
 import type { Remote } from "../../client/remote.ts";
 import { markerLine } from "../../protocol/internal_files/marker.ts";
@@ -6,7 +6,7 @@ import { placeOf } from "../../protocol/internal_files/names.ts";
 import { factOf, withFacts } from "../../protocol/records/facts.ts";
 import { foldersAbove, isHeadersFile, isWithin, quotePath, quoteText, toName } from "../../protocol/records/name.ts";
 import type { ListedFile, Readers } from "../../protocol/requests.ts";
-import { findMeantAmong } from "../access/meant_place.ts";
+import { findMeantAmong } from "../access/meant_path.ts";
 import type { LocalFile, LocalFiles } from "../folder/local_files.ts";
 import { privateListName } from "../folder/private_list.ts";
 import { readPasswords } from "../folder/site_rule_files.ts";
@@ -30,7 +30,7 @@ export const noPrivateParts: PrivateParts = { folders: [], isPrivate: () => fals
 
 /**
  * Plans how to keep `places` private: files, folders with a slash at their ends, or all files if the name is empty.
- * Nobody may read the files in the `moved` places, whatever passwords their new place has.
+ * Nobody may read the files in the `moved` paths, whatever passwords their new path has.
  *
  * @throws {LocalError} If the ring cannot keep them private.
  */

@@ -1,4 +1,4 @@
-/** Facts about places in the ring: their folder, their address, and whether they are in a bucket. */
+/** Facts about paths in the ring: their folder, their address, and whether they are in a bucket. */
 import type { Remote } from "../client/remote.ts";
 import { encodeReference, foldersAbove, toName } from "../protocol/records/name.ts";
 import { isBelowSite } from "../protocol/internal_files/privacy.ts";
@@ -27,7 +27,7 @@ export function commonName([first = "", ...others]: readonly string[]): string {
   }, first);
 }
 
-/** The places among these that are in no other one. A folder has a slash at its end, or is empty for all files. */
+/** The paths among these that are in no other one. A folder has a slash at its end, or is empty for all files. */
 export function outermostOf(places: readonly string[]): readonly string[] {
   const all = new Set(places);
   if (all.has("")) return [""];

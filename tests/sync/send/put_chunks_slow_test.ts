@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { RingClient } from "../../../lib/client/client.ts";
-import { PatchError } from "../../../lib/protocol/pieces.ts";
+import { PatchError } from "../../../lib/protocol/chunks.ts";
 import { FrameConnection } from "../../../lib/protocol/wire/connection.ts";
 import { startServer } from "../../../lib/server/server.ts";
 import { sampleBytes, sha256 } from "../../e2e/sample.ts";

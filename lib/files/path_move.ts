@@ -11,7 +11,7 @@ import type { FileChange, Source } from "./backend.ts";
 import { currentRequester } from "./client_changes.ts";
 
 /**
- * The contents at a place by their names, which are normalized. The name of a folder without files ends with a slash.
+ * The contents at a path by their names, which are normalized. The name of a folder without files ends with a slash.
  */
 export type Contents = ReadonlyMap<string, string | undefined>;
 
@@ -22,7 +22,7 @@ export class Moves {
   /** The files and folders that are moved away, each with the depth of the folder that the client removes. */
   readonly #moved = new Map<string, number>();
 
-  /** The same names, by each place that they are at. Filled on demand: a change may concern a thousand links. */
+  /** The same names, by each path that they are at. Filled on demand: a change may concern a thousand links. */
   readonly #movedByPlace = new Map<string, string[]>();
   /** The folders that the lines move, and their new names. */
   readonly #oldFolders = new Set<string>();
@@ -48,7 +48,7 @@ export class Moves {
     }
   }
 
-  /** The names at a place that are moved away. */
+  /** The names at a path that are moved away. */
   namesAt(place: string): readonly string[] {
     if (this.#movedByPlace.size === 0) {
       for (const name of this.#moved.keys()) {
@@ -60,7 +60,7 @@ export class Moves {
 
   /**
    * The new name of a folder, or of a file in a folder, that has these `contents`. Returns `undefined` unless all of
-   * them move with their folder to one place.
+   * them move with their folder to one path.
    */
   findTarget(place: string, contents: Contents): string | undefined {
     const names = [...contents.keys()];

@@ -29,7 +29,7 @@ const provingFilesMax = 100;
 const saveMsMax = 60_000;
 
 /** A file, or a folder with a slash at its end, that has existed at the stamp `since`. */
-export interface KnownPlace {
+export interface KnownPath {
   readonly place: string;
   readonly since: Stamp;
   /** Whether the folder collects files: it is emptied all the time, and so ends only when a client removes it. */
@@ -42,10 +42,10 @@ interface Life {
   readonly until: Stamp;
 }
 
-/** Whether a deletion in a place ends it always, never, or if no file is left. */
+/** Whether a deletion in a path ends it always, never, or if no file is left. */
 export function effectOf(
   deletion: { readonly name: string; readonly more?: string | undefined },
-  { place, isInbox = false }: Omit<KnownPlace, "since">,
+  { place, isInbox = false }: Omit<KnownPath, "since">,
 ): "ends" | "none" | "endsIfLast" {
   if (!place.endsWith("/") || deletion.name === markerNameOf(place)) return "endsIfLast";
   const removes = factOf(deletion, "removes");
@@ -54,16 +54,16 @@ export function effectOf(
 }
 
 /** Whether a folder has a file from before `since`, so that {@linkcode findEnd} need not read all its records. */
-export function hasOldFile(store: Store, { place, since }: KnownPlace): boolean {
+export function hasOldFile(store: Store, { place, since }: KnownPath): boolean {
   return place.endsWith("/") &&
     store.scan({ prefix: place, limit: provingFilesMax, tombstones: false }).some(({ stamp }) => stamp <= since);
 }
 
 /**
- * Finds the stamp of the first deletion that has ended a place. Without such an `end`, the place has lasted up to the
+ * Finds the stamp of the first deletion that has ended a path. Without such an `end`, the path has lasted up to the
  * stamp `newest` at least.
  */
-export function findEnd(store: Store, known: KnownPlace): { readonly end: Stamp | undefined; readonly newest: Stamp } {
+export function findEnd(store: Store, known: KnownPath): { readonly end: Stamp | undefined; readonly newest: Stamp } {
   const lives: Life[] = [];
   const deletions: FileRecord[] = [];
   for (const records of recordsAt(store, known.place)) {
@@ -78,7 +78,7 @@ export function findEnd(store: Store, known: KnownPlace): { readonly end: Stamp 
   if (marker?.deleted && marker.stamp > known.since) deletions.push(marker);
   const hasFiles = lives.some(({ until }) => until === stampLast);
   lives.sort((a, b) => compareText(a.from, b.from));
-  /** The place has had files up to this stamp, as far as the lives before `next` show. */
+  /** The path has had files up to this stamp, as far as the lives before `next` show. */
   let [filledUntil, next] = ["", 0];
   const end = deletions.sort((a, b) => compareText(a.stamp, b.stamp)).find((deletion) => {
     for (let life; (life = lives[next]) !== undefined && life.from <= deletion.stamp; next++) {
@@ -113,7 +113,7 @@ function lostLifeOf(store: Store, oldest: FileRecord | undefined): readonly Life
   return until === undefined ? [] : [{ from: "", until }];
 }
 
-/** The record and the versions of each name at a place, the newest first. */
+/** The record and the versions of each name at a path, the newest first. */
 function* recordsAt(store: Store, place: string): Generator<readonly FileRecord[]> {
   if (!place.endsWith("/")) return yield* store.recordsOf(nameForms(place)).values();
   for (const prefix of searchedForms(place)) {

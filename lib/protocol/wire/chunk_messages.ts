@@ -1,4 +1,4 @@
-/** The requests and answers with which only the missing pieces of a large file travel (`lib/protocol/pieces.ts`). */
+/** The requests and answers with which only the missing chunks of a large file travel (`lib/protocol/chunks.ts`). */
 import {
   listOf,
   type Message,
@@ -11,16 +11,16 @@ import {
   readTrue,
   textUpTo,
 } from "../field.ts";
-import { areWithin, copiesMax, pageBytes, pieceBytesMin } from "../pieces.ts";
+import { areWithin, chunkBytesMin, copiesMax, pageBytes } from "../chunks.ts";
 import { ProtocolError } from "./protocol_error.ts";
 
 /** The bytes of a content from `start` up to, but not including, `end`. */
 export type ByteRange = ReturnType<typeof readRange>;
 const readRange = objectOf({ start: readCount, end: readCount });
 
-/** A piece of a content, with its `length` in bytes. */
-export type Piece = ReturnType<typeof readPiece>;
-const readPiece = objectOf({ hash: textUpTo(64), length: readCount });
+/** A chunk of a content, with its `length` in bytes. */
+export type Piece = ReturnType<typeof readChunk>;
+const readChunk = objectOf({ hash: textUpTo(64), length: readCount });
 
 /** The `length` bytes of a content from `at` on are those of its base from `from` on. */
 export type Copy = ReturnType<typeof readCopy>;
@@ -52,7 +52,7 @@ export function readPatch(value: unknown, at: string): PutPatch {
   throw new ProtocolError(400, `Cannot read ${at}: its copies overlap, or are outside the files`);
 }
 
-export const pieceRequests = {
+export const chunkRequests = {
   /** Asks what the server has of a file of `length` bytes that the client is about to put. */
   OFFER: objectOf({
     item: readName,
@@ -60,7 +60,7 @@ export const pieceRequests = {
     /** 64 hexadecimal digits that the client chooses, the same in each attempt to put this content. */
     transfer: readDigest,
   }, { sha256: readDigest }),
-  /** Lists some pieces of a content, from the byte on at which a piece begins. */
+  /** Lists some chunks of a content, from the byte on at which a chunk begins. */
   PIECES: objectOf({ ...content, start: readCount }),
   /** Gets ranges of a content. They are in order, and do not overlap. */
   READ: objectOf({ ...content, ranges: listOf(readRange, copiesMax + 1) }),
@@ -69,7 +69,7 @@ export const pieceRequests = {
 const status = oneOf([200]);
 
 /** A failure is an ERROR. */
-export const pieceAnswers = {
+export const chunkAnswers = {
   /** The server has `received` so many bytes of the last attempt: the `offset` of the next one. */
   OFFER: objectOf({ status, received: readCount }, {
     /** The same content, or else the current one of the file. */
@@ -77,7 +77,7 @@ export const pieceAnswers = {
     /** Another file or a version may have this size: an OFFER with the `sha256` finds out whether it is a copy. */
     hasSameSize: readTrue,
   }),
-  PIECES: objectOf({ status, pieces: listOf(readPiece, pageBytes / pieceBytesMin) }, {
+  PIECES: objectOf({ status, pieces: listOf(readChunk, pageBytes / chunkBytesMin) }, {
     /** For other servers: the hash of the base with which a client has put the content. */
     base: readDigest,
   }),
@@ -85,5 +85,5 @@ export const pieceAnswers = {
   READ: objectOf({ status, size: readBodySize }),
 };
 
-export type OfferAnswer = Message<typeof pieceAnswers, "OFFER">;
-export type PiecesAnswer = Message<typeof pieceAnswers, "PIECES">;
+export type OfferAnswer = Message<typeof chunkAnswers, "OFFER">;
+export type ChunksAnswer = Message<typeof chunkAnswers, "PIECES">;

@@ -1,7 +1,7 @@
 /** Steps with large files, of which only the missing pieces travel, and with keys that name the hash of a file. */
 import type { RingClient } from "../../../lib/client/client.ts";
 import { encodeList } from "../../../lib/protocol/change_list.ts";
-import { PatchError } from "../../../lib/protocol/pieces.ts";
+import { PatchError } from "../../../lib/protocol/chunks.ts";
 import { sha256Of } from "../../../lib/storage/body.ts";
 import type { Result } from "../actor.ts";
 import { areSimilar, type Content, hashOf, isLarge, mountedFolder, textOf } from "../names.ts";

@@ -1,12 +1,12 @@
-/** Lists and removes what has ended with the former secret: keys, links, logins, computers and their invitations. */
+/** Lists and removes what was revoked with the former secret: keys, links, logins, computers and their invitations. */
 import type { RingClient } from "../../client/client.ts";
 import { isUnavailable, RingError } from "../../client/ring_error.ts";
 import {
   type AccessKey,
+  gpsFieldsOfLink,
   keyNameError,
   linkDaysMax,
-  placeOfLink,
-  placesOfLink,
+  pathOfLink,
 } from "../../protocol/internal_files/access_key.ts";
 import { type Computer, decodeComputer, encodeComputer, isActive } from "../../protocol/internal_files/computer.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
@@ -18,16 +18,16 @@ import type { CommandContext } from "../context.ts";
 import { readKeyNow } from "./links.ts";
 
 /** The lines that make the keys and links again, and the names of the computers that have to join again. */
-export interface EndedAccess {
+export interface RevokedAccess {
   readonly keyLines: readonly string[];
   readonly computers: readonly string[];
 }
 
-/** Prints what has ended, and then removes its files. The computer `kept` has the new secret, and stays. */
-export async function removeEndedAccess(
+/** Prints what was revoked, and then removes its files. The computer `kept` has the new secret, and stays. */
+export async function removeRevokedAccess(
   client: RingClient,
   { context, kept }: { readonly context: CommandContext; readonly kept: string | undefined },
-): Promise<EndedAccess> {
+): Promise<RevokedAccess> {
   const [keyLines, computers] = [await listKeyLines(client), await listOtherComputers(client, kept)];
   if (keyLines.length > 0) {
     context.warn(
@@ -91,7 +91,7 @@ async function listKeyLines(client: RingClient): Promise<readonly string[]> {
 /** The command that makes a key again; or a comment, if only the page can make it. */
 function lineOf(key: AccessKey): string {
   const { name, write, read, add = [], files = [], bytes, until = Infinity, isLink, hidesPlaces, sendsOthers } = key;
-  if (files.length > 0) return `# ${name}: share the file ${quoteText(placeOfLink(key))} again in the web UI`;
+  if (files.length > 0) return `# ${name}: share the file ${quoteText(pathOfLink(key))} again in the web UI`;
   const flags = (flag: string, folders: readonly string[]) =>
     folders.map((one) => `--${flag} ${shellWord(one || "/")}`);
   return [
@@ -102,7 +102,7 @@ function lineOf(key: AccessKey): string {
     ...flags("add-to", add),
     ...until < Infinity ? [`--days ${Math.min(linkDaysMax, Math.ceil((until - Date.now()) / 86_400_000))}`] : [],
     ...hidesPlaces && !sendsOthers ? ["--hide-places"] : [],
-    ...isLink && !hidesPlaces && placesOfLink(key, undefined).hidesPlaces ? ["--keep-places"] : [],
+    ...isLink && !hidesPlaces && gpsFieldsOfLink(key, undefined).hidesPlaces ? ["--keep-places"] : [],
     ...bytes === undefined ? [] : [`# only the web UI can give it its limit of ${sizeText(bytes)}`],
   ].join(" ");
 }

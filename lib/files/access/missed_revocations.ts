@@ -1,7 +1,7 @@
 /**
- * Missed ends: a server that returns serves the files of the others at once, but knows keys, links and logins only from
- * its own disk. One of them may have ended while the server was away. So until it has caught up, the server asks all
- * others before it lets such a client in.
+ * Missed revocations: a server that returns serves the files of the others at once, but knows keys, links and logins
+ * only from its own disk. One of them may have been revoked while the server was away. So until it has caught up, the
+ * server asks all others before it lets such a client in.
  */
 import { linkNoteOf, moveNotesOf } from "../../protocol/internal_files/link_note.ts";
 import type { Problem } from "../problem.ts";
@@ -12,8 +12,8 @@ import { isProblem, RecentAnswers } from "./recent_answers.ts";
 
 const catchingUp: Problem = { status: 503, detail: "This server is catching up; try again" };
 
-/** Finds the ends of keys, links and logins that one server has missed. */
-export class MissedEnds {
+/** Finds the revocations of keys, links and logins that one server has missed. */
+export class MissedRevocations {
   readonly #backend: Files;
   readonly #asked: RecentAnswers<undefined>;
 

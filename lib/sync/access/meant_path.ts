@@ -9,7 +9,7 @@ import { foldersAbove, withoutAccents } from "../../protocol/records/name.ts";
 /** How many files of one folder at the top of the ring are searched. */
 const searchedMax = 2000;
 
-/** The place among these names and their folders that is most like the given one. */
+/** The path among these names and their folders that is most like the given one. */
 export function findMeantAmong(given: string, names: Iterable<string>): string | undefined {
   const wanted = partsOf(given);
   let best: { readonly place: string; readonly score: number } | undefined;

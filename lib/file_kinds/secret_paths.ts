@@ -1,7 +1,7 @@
-/** Secret places: the files and folders whose names keep a folder around them from being published or shared. */
+/** Secret paths: the files and folders whose names keep a folder around them from being published or shared. */
 import { exclusionReason } from "./excluded_names.ts";
 import { foldersAbove, foldersOf, quoteText, toName } from "../protocol/records/name.ts";
-import type { Audience, PlaceAudience } from "../protocol/audiences.ts";
+import type { Audience, PathAudience } from "../protocol/audiences.ts";
 
 /** Samples for `.env`, which have no real values. */
 const samples = /^\.env\.(?:example|sample|template|dist)$/i;
@@ -10,7 +10,7 @@ const samples = /^\.env\.(?:example|sample|template|dist)$/i;
  * The outermost part of a name below `folder` that a deploy leaves out as a secret, such as `.ssh/` or `a.kdbx`. Each
  * hidden folder counts, as programs keep their tokens and their trash there; but `.pnpm/` has the files of a build.
  */
-export function findSecretPlace(name: string, folder: string): string | undefined {
+export function findSecretPath(name: string, folder: string): string | undefined {
   const parts = name.split("/");
   const start = foldersOf(folder).length;
   const index = parts.findIndex((part, index) => {
@@ -32,7 +32,7 @@ export function isHiddenPath(path: string): boolean {
 
 /** Whether the guests of a link never get a file with this path below its folder. */
 export function isHiddenFromGuests(path: string): boolean {
-  return isHiddenPath(path) || findSecretPlace(path, "") !== undefined;
+  return isHiddenPath(path) || findSecretPath(path, "") !== undefined;
 }
 
 /** How many secrets a refusal names. */
@@ -47,8 +47,8 @@ export function describeSecrets(secrets: readonly string[], { site }: { readonly
     `First move them to another folder${remedy}`;
 }
 
-/** Returns a function that finds the audience of a name: that of its innermost place, or else `visitors`. */
-export function audienceRule(places: readonly PlaceAudience[]): (name: string) => Audience {
+/** Returns a function that finds the audience of a name: that of its innermost path, or else `visitors`. */
+export function audienceRule(places: readonly PathAudience[]): (name: string) => Audience {
   const audiences = new Map(places.map(({ place, audience }) => [place, audience]));
   return (name) => {
     const normal = toName(name);

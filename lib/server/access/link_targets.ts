@@ -2,18 +2,18 @@
  * Decides which file or folder a link opens: it follows its folder, or ends with it, and never opens a later one of
  * that name.
  *
- * 1. Each server finds the end from its records (`lib/files/versions/place_end.ts`). That also works for a deletion by
+ * 1. Each server finds the end from its records (`lib/files/versions/path_removal.ts`). That also works for a deletion by
  *    a server that did not know the link, as on the other side of a partition.
  * 2. Versions and tombstones are dropped some day, so the result is stored in a note. The server that makes the
  *    deletion writes it before it answers. Otherwise a server writes it that has found the same end for a minute: while
  *    it receives missed writes in any order, it may see an end that never was.
- * 3. A move ends the link at its old place in the same way. If one change moves the whole folder
- *    (`lib/files/place_move.ts`) to a name that is unused and not public, its server then writes a note for that place.
+ * 3. A move ends the link at its old path in the same way. If one change moves the whole folder
+ *    (`lib/files/path_move.ts`) to a name that is unused and not public, its server then writes a note for that path.
  *    So whatever fails, the link opens no more than before. A published folder may keep its readers (`publications.ts`).
- * 4. An undo or a restore that brings the files back to one of its places replaces that note, and the link works there
+ * 4. An undo or a restore that brings the files back to one of its paths replaces that note, and the link works there
  *    again. One that brings back a file from a time in which the link was not there ends the link, before that file is
  *    written.
- * 5. The owner can give another place to a link that has lost its own. That is a note, too.
+ * 5. The owner can give another path to a link that has lost its own. That is a note, too.
  * 6. A save by two moves only replaces a file (`isSaveByMoves`), so its link works again after the second.
  * 7. A mirror says when another folder has replaced one on its disk. No record shows that, so the end is only a note.
  *
@@ -22,16 +22,16 @@
  */
 import { untilOf } from "../../files/access/key.ts";
 import { listKeys } from "../../files/access/links.ts";
-import { isPrivatePlace, markerOf, markFolder } from "../../files/access/private_folders.ts";
+import { isPrivatePath, markerOf, markFolder } from "../../files/access/private_folders.ts";
 import type { FileChange, Files, LinkState, NamedChange } from "../../files/backend.ts";
 import { currentRequester } from "../../files/client_changes.ts";
 import type { ClientFile } from "../../files/client_file.ts";
 import { searchedForms } from "../../files/file_request.ts";
-import { type Contents, Moves } from "../../files/place_move.ts";
+import { type Contents, Moves } from "../../files/path_move.ts";
 import { StatusError } from "../../files/problem.ts";
 import { sweepUploads } from "../../files/uploads/resumable.ts";
 import { findStays } from "../../files/versions/earlier_names.ts";
-import { effectOf, findEnd, hasOldFile, isSaveByMoves } from "../../files/versions/place_end.ts";
+import { effectOf, findEnd, hasOldFile, isSaveByMoves } from "../../files/versions/path_removal.ts";
 import { unlessUnlisted, walk } from "../../files/walk.ts";
 import { linkNoteOf, moveNotesOf } from "../../protocol/internal_files/link_note.ts";
 import { placeOf } from "../../protocol/internal_files/names.ts";
@@ -86,15 +86,15 @@ interface Write {
   readonly command: string | undefined;
 }
 
-/** A link at a place to which a write brings its files. */
+/** A link at a path to which a write brings its files. */
 interface Arrival {
   readonly link: Link;
-  /** For a move, the names that the place may have afterwards. Absent if the files come back. */
+  /** For a move, the names that the path may have afterwards. Absent if the files come back. */
   readonly names?: ReadonlySet<string>;
 }
 
 /** Lets the links of a ring follow their files, at one server. */
-export class LinkEnds implements Job {
+export class LinkTargets implements Job {
   readonly purpose = "check the links";
   readonly pauseMs = sweepMs;
   readonly retryMs = sweepMs;
@@ -138,7 +138,7 @@ export class LinkEnds implements Job {
     if (await known.note(linkAt(link, { place, ...state }), state) === undefined) throw failure;
   }
 
-  /** Ends the links in a folder that another one replaces, as far as the client may delete their places. */
+  /** Ends the links in a folder that another one replaces, as far as the client may delete their paths. */
   async endIn(folder: string, mayWrite: (place: string) => boolean): Promise<FileAnswer> {
     const [known, replaced] = [this.#links, `${toName(folder)}/`];
     const links = known.all.filter((link) =>
@@ -168,8 +168,8 @@ export class LinkEnds implements Job {
       const back = findBack(link);
       return [link, back && { link: back }];
     }));
-    const byPlace = Map.groupBy(links, ({ place }) => place);
-    const sent = undoes === undefined ? lines : lines.map((line) => this.#keepFolder(line, byPlace));
+    const byPath = Map.groupBy(links, ({ place }) => place);
+    const sent = undoes === undefined ? lines : lines.map((line) => this.#keepFolder(line, byPath));
     const before = async () => {
       for (const link of working) arrivals.set(link, arrivals.get(link) ?? await this.#findMove(link, moves));
       const ended = stampAt(Date.now());
@@ -206,7 +206,7 @@ export class LinkEnds implements Job {
   }
 
   /**
-   * For each link by its name: the places that it has left, and those `after` a write, if a restore changes them. A
+   * For each link by its name: the paths that it has left, and those `after` a write, if a restore changes them. A
    * link that follows a move opens the same files, so that is left out.
    */
   async foresee(lines: readonly NamedChange[]): Promise<ReadonlyMap<string, { former: string[]; after?: string[] }>> {
@@ -297,7 +297,7 @@ export class LinkEnds implements Job {
     return result.end;
   }
 
-  /** Whether the deletions in a write have ended a link by leaving its place without files. */
+  /** Whether the deletions in a write have ended a link by leaving its path without files. */
   async #hasLostLastFile(link: Link, lines: readonly ListedFile[]): Promise<boolean> {
     const backend = this.#backend;
     const deletions = linesAt(link, lines).filter(({ sha256 }) => sha256 === undefined);
@@ -313,7 +313,7 @@ export class LinkEnds implements Job {
   }
 
   /**
-   * Whether a link has ended, and a write puts only files into its place that were there before the end; `undefined` if
+   * Whether a link has ended, and a write puts only files into its path that were there before the end; `undefined` if
    * it puts no file there.
    */
   #isBroughtBack(link: Link, lines: readonly ListedFile[]): boolean | undefined {
@@ -330,7 +330,7 @@ export class LinkEnds implements Job {
   }
 
   /**
-   * Whether a write restores a version at the place of a link that was written with its end, or before it came back.
+   * Whether a write restores a version at the path of a link that was written with its end, or before it came back.
    */
   #bringsOtherFile(link: Link, lines: readonly ListedFile[]): boolean {
     const { pauses = [] } = this.#links.noteOf(link) ?? {};
@@ -347,7 +347,7 @@ export class LinkEnds implements Job {
     });
   }
 
-  /** Finds the place to which a change moves all files of a link, if that name is unused. */
+  /** Finds the path to which a change moves all files of a link, if that name is unused. */
   async #findMove(link: Link, moves: Moves): Promise<Arrival | undefined> {
     const backend = this.#backend;
     const moved = moves.namesAt(link.place);
@@ -372,7 +372,7 @@ export class LinkEnds implements Job {
     return { link: former ?? linkAt(link, { place, resumed: stampAt(0) }), names };
   }
 
-  /** Whether the place of a link has no other files than those that a write brings there. */
+  /** Whether the path of a link has no other files than those that a write brings there. */
   async #mayArrive({ link, names }: Arrival, { lines, stamp }: Omit<Write, "command">): Promise<boolean> {
     const backend = this.#backend;
     const { ended = this.#endOf(link) ?? stamp, pauses = [] } = this.#links.noteOf(link) ?? {};
@@ -385,10 +385,10 @@ export class LinkEnds implements Job {
     if (!files?.every((file) => brought.has(file.name) || isAsBefore(file))) return false;
     const isAsPublic = backend.look(publicationOf(topOf(link.place)))?.stamp === stamp;
     // Beyond the limit the link stays ended: the note has to be a small file.
-    return pauses.length < pausesMax && (names === undefined || isAsPublic || isPrivatePlace(backend, link.place));
+    return pauses.length < pausesMax && (names === undefined || isAsPublic || isPrivatePath(backend, link.place));
   }
 
-  /** Lets a link open a place, if it may. */
+  /** Lets a link open a path, if it may. */
   async #arrive(arrival: Arrival, { lines, stamp, command }: Write): Promise<void> {
     const [backend, known, { link, names }] = [this.#backend, this.#links, arrival];
     const { ended = names ? link.since : this.#endOf(link) ?? stamp, pauses = [] } = known.noteOf(link) ?? {};
@@ -401,7 +401,7 @@ export class LinkEnds implements Job {
     await known.note(link, { resumed: stamp, pauses: [...pauses, [ended, stamp]] });
   }
 
-  /** All files at a place; `undefined` if no server with all files answers. */
+  /** All files at a path; `undefined` if no server with all files answers. */
   async #filesAt(place: string): Promise<readonly ClientFile[] | undefined> {
     const found: (readonly ClientFile[])[] = [];
     for (const prefix of searchedForms(place)) {
@@ -426,9 +426,9 @@ export class LinkEnds implements Job {
   }
 
   /** Keeps the folders of links if an undo deletes a file that has come after them, even if it is their only one. */
-  #keepFolder<Line extends ListedFile>(line: Line, byPlace: ReadonlyMap<string, readonly Link[]>): Line {
+  #keepFolder<Line extends ListedFile>(line: Line, byPath: ReadonlyMap<string, readonly Link[]>): Line {
     if (line.sha256 !== undefined || factOf(line, "restores") === undefined) return line;
-    const around = placesOf(line.name).flatMap((place) => byPlace.get(place) ?? []);
+    const around = pathsOf(line.name).flatMap((place) => byPath.get(place) ?? []);
     if (around.length === 0) return line;
     const records = this.#backend.past.versions(line.name);
     const first = records[records.findIndex(({ deleted }) => deleted) - 1] ?? records.at(-1);
@@ -479,27 +479,27 @@ function summarize(lines: readonly FileChange[]) {
   return { touched, removed, undoes, restores };
 }
 
-/** The places of the links that have a name as their file, as a file in their folder, or as its marker. */
-function placesOf(name: string): readonly string[] {
+/** The paths of the links that have a name as their file, as a file in their folder, or as its marker. */
+function pathsOf(name: string): readonly string[] {
   return isInternalFile(name) ? [placeOf(name) ?? []].flat() : [name, ...foldersAbove(name)];
 }
 
 function isAt({ place }: Link, name: string): boolean {
-  return placesOf(name).includes(place);
+  return pathsOf(name).includes(place);
 }
 
-/** The lines of each write by their places. Otherwise each of a thousand links would read all lines. */
+/** The lines of each write by their paths. Otherwise each of a thousand links would read all lines. */
 const indexes = new WeakMap<readonly ListedFile[], ReadonlyMap<string, readonly ListedFile[]>>();
 
 function linesAt(link: Link, lines: readonly ListedFile[]): readonly ListedFile[] {
   return indexes.getOrInsertComputed(lines, () => {
     const index = new Map<string, ListedFile[]>();
-    for (const line of lines) for (const place of placesOf(line.name)) index.getOrInsert(place, []).push(line);
+    for (const line of lines) for (const place of pathsOf(line.name)) index.getOrInsert(place, []).push(line);
     return index;
   }).get(link.place) ?? [];
 }
 
-/** The stamp of the version that a line restores, if that version was at the place of a link. */
+/** The stamp of the version that a line restores, if that version was at the path of a link. */
 function restoredAt(link: Link, line: ListedFile): Stamp | undefined {
   const { stamp, name = line.name } = factOf(line, "restores") ?? {};
   return isAt(link, name) ? stamp : undefined;
