@@ -27,7 +27,7 @@ const flagSets = {
 /** The words after `ring domain`. */
 const commands = {
   addClub: ["add", clubName, "--www", ...authorityFlags],
-  addShop: ["add", shopName, "--folder", shop, ...authorityFlags],
+  addShop: ["add", shopName, "--folder", shop, "--yes", ...authorityFlags],
   removeClub: ["remove", clubName],
   removeShop: ["remove", shopName],
   spa: ["set", shopName, "--spa"],
