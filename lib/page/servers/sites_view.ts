@@ -27,7 +27,7 @@ export class SitesView {
     const domains = ring.health?.domains ?? [];
     const folderOf = ({ folder, redirect }: DomainHealth): string =>
       (domains.find(({ name }) => name === redirect)?.folder ?? folder) || (ring.status?.site ?? "");
-    const sites = Map.groupBy(domains, folderOf);
+    const sites = new Map(domains.map(folderOf).map((at) => [at, domains.filter((one) => folderOf(one) === at)]));
     if (sites.size > 0 && !document.hidden && performance.now() - this.#readAt > readMs) {
       this.#readAt = performance.now();
       await ring.loadStatus();
