@@ -3,7 +3,8 @@
  *
  * - The ring gets the names and settings for which it has no record. A removed name stays removed.
  * - A folder that had no mark in the backup loses its marks, so `staging/` in a backup of 2.0.0 keeps the password of
- *   `www/`. That is done first, and again with the files: until that password is back, a server may set the mark again.
+ *   `www/`. They end first, or in one change with `www/_headers` if that is restored: without that password, a server
+ *   would set them again, and its write could overtake the files.
  */
 import type { RingClient } from "../../client/client.ts";
 import { internalNames } from "../../protocol/internal_files/names.ts";
@@ -15,6 +16,8 @@ import { findNotUpgraded } from "../../sync/ring_sites.ts";
 interface RestoredSites {
   /** The lines that end marks. */
   readonly unmarking: readonly ListedFile[];
+  /** The `_headers` of the backup's site folder. */
+  readonly rulesName?: string;
   /** The records that follow the files. */
   readonly records: readonly BackedFile[];
   readonly remark?: string;
@@ -38,5 +41,5 @@ export async function planRestoredSites(
   const unmarking = siteMarks.flatMap((mark) =>
     others.filter((folder) => !before[mark]?.includes(folder)).map((folder) => ({ name: markNameOf(mark, folder) }))
   );
-  return { unmarking, records };
+  return { unmarking, records, rulesName: `${before.site ?? ""}_headers` };
 }

@@ -92,3 +92,14 @@ for (const path of ["/", "staging/"]) {
     await hosting.assertAnswers({ "staging.test/": path === "/" ? 401 : "open" });
   });
 }
+
+testHosting("a restore that brings the password back ends the mark in the same change", async (hosting) => {
+  await backUpStaging(hosting);
+  await hosting.deploy("www/", { "index.html": "club", "_headers": "/*\n  ! Basic-Auth\n" });
+  await hosting.ring(`domain add staging.test --folder staging/ ${hosting.agreed}`);
+  await hosting.deploy("staging/", { "index.html": "open" });
+  await untilEqual(async () => (await hosting.status()).apart, ["staging/"]);
+  await hosting.ring("restore / --from ~/backup --yes");
+  await hosting.assertAnswers({ "staging.test/": 401 });
+  assertEquals((await hosting.status()).apart ?? [], []);
+});

@@ -103,14 +103,16 @@ export async function restoreBackup(
     return { name, sha256, size, contentType, modified, ...optional("more", more), replaces: chosen.replacedBy(name) };
   });
   const closing = [...privacy.lines, ...lines];
-  const unmarking = sites.unmarking.map(stepOfLine);
   const steps = files.map((file): Upload => {
     const { facts, ...task } = taskOf(file);
     const fields = { ...facts, more: withFacts(file.more, { restores: {} }) };
     return { type: "upload", ...task, fields, ...optional("readers", privacy.readersOf(file) ?? readersOf(file)) };
   });
-  const all = [...steps.length === 0 ? [] : unmarking, ...steps, ...deletions];
-  const judgeAll = () => uploads.judge([...closing.map(stepOfLine), ...all], { mode: "whole", status });
+  const unmarking = sites.unmarking.map(stepOfLine);
+  const bringsRules = steps.some(({ name }) => name === sites.rulesName);
+  const first = [...closing.map(stepOfLine), ...bringsRules ? [] : unmarking];
+  const all = [...bringsRules ? unmarking : [], ...steps, ...deletions];
+  const judgeAll = () => uploads.judge([...first, ...all], { mode: "whole", status });
   // The user has not named the public folders then.
   const opensNew = name === "/" && status.site !== undefined;
   if (dryRun) {
@@ -132,7 +134,7 @@ export async function restoreBackup(
   confirmReaders(context, verdict, { yes });
   const added = tasks.filter(({ name, replaces }) => opensNew && replaces === "" && isPublished(status, name));
   // First, so that no private file is public for a moment.
-  await sendAll(context, [...closing.map(stepOfLine), ...unmarking], { mode: "whole", status, report: context });
+  await sendAll(context, first, { mode: "whole", status, report: context });
   for (const remark of [privacy.remark, sites.remark]) if (remark !== undefined) context.remark(remark);
   await uploads.change(all, { path: folder, mode: "whole", status });
   const putOwn = (client: RingClient) =>
