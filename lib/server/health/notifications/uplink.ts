@@ -5,6 +5,7 @@
  * reconnected, and be wrong. So when a member dies, the server opens a TCP connection to its webhook, and sends
  * nothing on it. If that fails, alarms wait until it has worked again for some time.
  */
+import { connectTcp } from "../../../protocol/wire/opening.ts";
 import { isLive, type Member } from "../../../ring/membership/member.ts";
 import { messageOf } from "../../../runtime/errors.ts";
 import { logger } from "../../../runtime/log.ts";
@@ -77,8 +78,8 @@ export class Uplink {
     const timeout = new AbortController();
     const timer = setTimeout(() => timeout.abort(new Error("it does not answer")), connectMsMax);
     try {
-      using _ = await Deno.connect({
-        hostname: hostname.replace(/^\[|\]$/g, ""),
+      using _ = await connectTcp({
+        host: hostname.replace(/^\[|\]$/g, ""),
         port: Number(port) || (protocol === "https:" ? 443 : 80),
         signal: AbortSignal.any([signal, timeout.signal]),
       });
