@@ -21,7 +21,9 @@ export const oldTests: Readonly<Record<string, RegExp>> = {
 const needed = ["README.md", "docs/*.md", "tests/support/manual_pages.ts", "test_files/index.html"];
 
 /** Follows changes of the code that is no public interface. A new expectation belongs into `differences.ts`. */
-export const patches: readonly Patch[] = [];
+export const patches: readonly Patch[] = [
+  ["manual_test.ts", "lib/sync/backup/kept_backups.ts", "lib/features/backup/kept_backups.ts"],
+];
 
 /** The archive with the manual of the release, and with these tests. */
 export const archive = fileURLToPath(new URL(`${lastRelease}.tar.gz`, import.meta.url));

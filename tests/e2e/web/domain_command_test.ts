@@ -78,7 +78,7 @@ testOnMachine(
     await eventually(async () => await visitOverTls("shop.test/", { host: other.ip, port: 443, ca }) === "shop");
     await assertAnswers({ "club.test/": "401", "shop.test/": "shop" });
     const { domains } = JSON.parse(await ring("domain", "--json"));
-    assertEquals(domains.map(({ name }: { name: string }) => name), ["club.test", "shop.test", "www.club.test"]);
+    assertEquals(domains.map(({ name }: { name: string }) => name), ["club.test", "www.club.test", "shop.test"]);
   },
   { ignore: needsPebble.ignore || !mayUseLowPorts() },
 );
