@@ -103,7 +103,7 @@ testInDirectory("DiskStore reports a checkpoint that cannot be made durable", as
   openDiskStore(directory).close();
   const only = ["-P", `${directory}/ring.db`, "-e", "inject=fsync,fdatasync:error=EIO"];
   const strace = ["strace", "-f", "-o", "/dev/null", ...only];
-  const { stdout } = await run("checkpoint_child", directory, strace);
+  const { stdout } = await run("database/checkpoint_child", directory, strace);
   assertEquals(stdout, "StoreFailedError: Cannot copy the log into the database: disk I/O error (SQLite 1034)\n");
 }, { ignore: needs("run").ignore || !await canTrace() });
 

@@ -124,8 +124,8 @@ Deno.test({
     const folder = new URL("../../../lib/web/", import.meta.url);
     const sources = [
       "site.ts",
-      "ring_routes.ts",
-      "previews.ts",
+      "routing/ring_routes.ts",
+      "files/previews.ts",
       "page.ts",
       "api/past.ts",
       "api/actions.ts",
