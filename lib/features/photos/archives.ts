@@ -16,7 +16,7 @@ import { ByteCache } from "../../files/byte_cache.ts";
 import type { Files } from "../../files/backend.ts";
 import { markerNameOf } from "../../protocol/internal_files/marker.ts";
 import { internalNames, placeOf } from "../../protocol/internal_files/names.ts";
-import { folderAbove, foldersAbove, isInternalFile, nameError } from "../../protocol/records/name.ts";
+import { folderAbove, foldersAbove, isInternalFile, nameError, toName } from "../../protocol/records/name.ts";
 import { modifiedAt } from "../../ring/file_record.ts";
 import type { BodyRange } from "../../storage/store.ts";
 import { Turns } from "../../runtime/turn.ts";
@@ -114,7 +114,8 @@ export class Archives {
    *
    * @throws {StatusError} If a name is not valid, or there are no files, or too many, or this server lacks some.
    */
-  async open(places: readonly string[], client: Downloader): Promise<Archive> {
+  async open(paths: readonly string[], client: Downloader): Promise<Archive> {
+    const places = paths.map(toName);
     const isZone = ignoring([RangeError], () => Temporal.Now.zonedDateTimeISO(client.zone)) !== undefined;
     if (!isZone) throw new StatusError(400, "The parameter zone must be a time zone");
     const entries: Entry[] = [];

@@ -86,7 +86,7 @@ testWithoutSite("an archive has a private file in each spelling, and only for it
     await owner.addKey({ name: "other", read: ["docs/Fruh/"], write: [] }),
     await owner.addKey({ name: "mac", read: [macFolder], write: [] }),
   ];
-  for (const path of [file, macFile, folder]) {
+  for (const path of [file, macFile, folder, macFolder]) {
     const found = keys.map(async (key) => {
       const headers = { Authorization: `Bearer ${key}` };
       const { text } = await ask(portOf(owner), { target: encodeURI(`/_ring/zip?name=${path}`), headers });
