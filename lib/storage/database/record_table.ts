@@ -165,7 +165,7 @@ export const queries = {
   /** The files with the body ?1 and the prefix ?2, without versions. */
   filesWithBody: `
     SELECT ${columns} FROM records INDEXED BY records_by_hash
-    WHERE ${withBody} AND name >= max(?2, char(2)) AND name < ${prefixEnd} LIMIT ?3`,
+    WHERE ${withBody} AND name >= max(?2, char(2)) AND name < ${prefixEnd} LIMIT ?3 + 0`,
   sizeByRecord: `SELECT ${columns} FROM records WHERE ${withBody} LIMIT 1`,
 };
 
