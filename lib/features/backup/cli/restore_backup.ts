@@ -127,7 +127,6 @@ export async function restoreBackup(
     const verdict = { ...await judgeAll(), opensNew };
     return { ...outcome, json: { ...outcome.json, dryRun: true, files: tasks, ...reportVerdict(context, verdict) } };
   }
-  // In the log, a text that begins with "restore " means a restore with `--at`.
   context.beginCommand(`restored ${name} from ${folder}`, { type: "restoreBackup" });
   const question = await askBeforeRules(context, tasks);
   const verdict = question.ruled?.length ? await judgeAll() : await judge(context, steps, { onlyGains: true });
