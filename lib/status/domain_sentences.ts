@@ -14,8 +14,9 @@ const stateTexts: Readonly<Record<DomainState, string>> = {
   port: "cannot open port 443; ring status says what to do",
   hidden: "does not serve it, as it is hidden",
   noHttp: "does not serve it, as it has --no-http",
-  declined: "does not serve it, as it has had --no-domain; --domain ends that, or in a service deleting that line",
-  unnamed: "does not serve it, as it has had no such --domain; ring domain add changes that",
+  declined:
+    "does not serve it, because it was started with --no-domain. Start it with --domain, or delete RING_DOMAIN from /etc/ring.env",
+  unnamed: "does not serve it, because it had no --domain before its upgrade. Run ring domain add for this name",
   off: "does not answer; it follows when it is back",
 };
 

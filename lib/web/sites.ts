@@ -1,5 +1,5 @@
 /** The sites that one server shows: the records of the ring, and the server's flags where there is no record. */
-import { isRemoved, settingsFileOf, type SiteRecords, type SiteSettings } from "../protocol/internal_files/sites.ts";
+import { isRemoved, type SiteRecords, type SiteSettings } from "../protocol/internal_files/sites.ts";
 import type { Domain, WebOptions } from "./web_options.ts";
 
 /** The settings that a visitor of one site gets. */
@@ -71,7 +71,7 @@ export class Sites {
   /** The settings of the site in a folder. `site` is the ring's site folder. */
   settingsOf(folder: string, site: string | undefined): Settings {
     return this.#settings.getOrInsertComputed(folder === site ? "" : folder, (folder) => {
-      const [flags, stored] = [this.#flags, this.#stored?.get(settingsFileOf(folder)) ?? {}];
+      const [flags, stored] = [this.#flags, this.#stored?.get(folder) ?? {}];
       return {
         spa: stored.spa ?? flags.spa ?? false,
         cleanUrls: stored.cleanUrls ?? flags.cleanUrls ?? true,

@@ -1,6 +1,6 @@
 /** The sites of one server, from the ring's records and its flags. */
 import { assertEquals } from "@std/assert";
-import { decodeSites, settingsFileOf, siteFiles } from "../../lib/protocol/internal_files/sites.ts";
+import { decodeSites, filesOfSettings, siteFiles } from "../../lib/protocol/internal_files/sites.ts";
 import { Sites } from "../../lib/web/sites.ts";
 import type { WebOptions } from "../../lib/web/web_options.ts";
 
@@ -10,6 +10,10 @@ const flagged = { domains: [{ name, folder: "old/" }] };
 function sitesOf(flags: WebOptions, records: Readonly<Record<string, unknown>>, { declines = false } = {}): Sites {
   const texts = Object.entries(records).map(([file, fields]) => [file, JSON.stringify(fields)] as const);
   return new Sites(flags, { records: decodeSites(new Map(texts)), self, declines });
+}
+
+function recordsOf(folder: string, settings: object): Record<string, unknown> {
+  return Object.fromEntries(filesOfSettings(folder, settings).map(({ file, fields }) => [file, fields]));
 }
 
 const names: readonly (readonly [string, WebOptions, record: unknown, ReturnType<Sites["at"]>])[] = [
@@ -56,9 +60,9 @@ Deno.test("a stored setting wins over a flag for its own folder, but takes no li
   ] as const;
   for (const [flags, stored, expected] of cases) {
     const ofFlags = new Sites(flags).settingsOf("", "www/");
-    const ofShop = sitesOf(flags, { [settingsFileOf("shop/")]: stored });
+    const ofShop = sitesOf(flags, recordsOf("shop/", stored));
     assertEquals([ofShop.settingsOf("shop/", "www/"), ofShop.settingsOf("", "www/")], [expected, ofFlags]);
-    const ofSite = sitesOf(flags, { [settingsFileOf("")]: stored });
+    const ofSite = sitesOf(flags, recordsOf("", stored));
     assertEquals(["", "www/", "shop/"].map((one) => ofSite.settingsOf(one, "www/")), [expected, expected, ofFlags]);
   }
 });

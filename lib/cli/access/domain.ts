@@ -6,8 +6,8 @@ import { optional } from "../../protocol/field.ts";
 import { emptyFile, isPublished, isTopFolder, markNameOf, siteMarks } from "../../protocol/internal_files/privacy.ts";
 import {
   authorityLengthMax,
+  filesOfSettings,
   namesMax,
-  settingsFileOf,
   type SiteAuthority,
   siteFiles,
   type SiteSettings,
@@ -129,7 +129,7 @@ async function askRing(context: CommandContext): Promise<StatusAnswer & { domain
 async function list(context: CommandContext): Promise<Outcome> {
   const [ring, { settings }] = [await askRing(context), await context.ask(readSites)];
   const domains = ring.domains.map((domain) => {
-    const stored = domain.redirect ? undefined : settings.get(settingsFileIn(ring, domain.folder));
+    const stored = domain.redirect ? undefined : settings.get(domain.folder === ring.site ? "" : domain.folder);
     context.print([describeDomain(domain, ring), ...describeSettings(stored ?? {})].join("  "));
     for (const line of describeServers(domain, ring)) context.print(`  ${line}`);
     return { ...domain, folder: domain.folder || (ring.site ?? ""), ...optional("settings", stored) };
@@ -168,13 +168,8 @@ async function add(context: CommandContext, given: GivenFlags): Promise<Outcome>
   if (authority !== undefined) await store(context, siteFiles.authority, authority);
   // A new site gets no setting from the flags of a server.
   const isNew = folder !== "" && !ring.domains.some((domain) => domain.folder === folder);
-  const file = settingsFileIn(ring, folder);
-  const settings = {
-    ...isNew && { spa: false, cleanUrls: true, cacheControl: "" },
-    ...records.settings.get(file),
-    ...changed,
-  };
-  if (Object.keys(settings).length > 0) await store(context, file, settings);
+  const defaults = isNew && { spa: false, cleanUrls: true, cacheControl: "", ...records.settings.get(folder) };
+  await storeSettings(context, folder, { ...defaults, ...changed });
   await store(context, siteFiles.names + name, { folder });
   if (given.has("www")) await store(context, `${siteFiles.names}www.${name}`, { redirect: name });
   if (folder !== "" && ring.site !== undefined) {
@@ -215,10 +210,10 @@ async function set(context: CommandContext, given: GivenFlags): Promise<Outcome>
     await store(context, siteFiles.authority, authority);
     context.print(`certificates come from ${new URL(authority.directory).host}`);
   }
-  const file = settingsFileIn(ring, folder);
-  const settings = { ...records.settings.get(file), ...changed };
+  const own = folder === ring.site ? "" : folder;
+  const settings = { ...records.settings.get(own), ...changed };
   if (Object.keys(changed).length > 0) {
-    await store(context, file, settings);
+    await storeSettings(context, own, changed);
     context.print(`${folder || ring.site || "/"}  ${describeSettings(settings).join("  ") || "has the defaults"}`);
   }
   await noteLastCommand(context, "domain set", { type: "other" });
@@ -293,10 +288,6 @@ function readFolder(
   return folder === ring.site ? "" : folder;
 }
 
-function settingsFileIn({ site }: StatusAnswer, folder: string): string {
-  return settingsFileOf(folder === site ? "" : folder);
-}
-
 /** The settings that the flags set or end. */
 function readSettings(given: GivenFlags): SiteSettings {
   const isOn = (flag: string) => given.has(flag) || (given.ends(flag) ? false : undefined);
@@ -344,6 +335,10 @@ async function confirmOpening(
 
 async function store(context: CommandContext, file: string, record: object): Promise<void> {
   await context.ask((client) => putText(client, file, { text: JSON.stringify(record) }));
+}
+
+async function storeSettings(context: CommandContext, folder: string, settings: SiteSettings): Promise<void> {
+  for (const { file, fields } of filesOfSettings(folder, settings)) await store(context, file, fields);
 }
 
 async function sendLines(context: CommandContext, lines: readonly ListedFile[]): Promise<void> {

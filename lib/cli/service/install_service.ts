@@ -13,7 +13,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { Remote } from "../../client/remote.ts";
 import { optional } from "../../protocol/field.ts";
-import { settingsFileOf } from "../../protocol/internal_files/sites.ts";
 import { printable, quotePath, quoteText } from "../../protocol/records/name.ts";
 import type { StatusAnswer, WebhookState } from "../../protocol/requests.ts";
 import { isHidden } from "../../ring/address.ts";
@@ -320,12 +319,16 @@ export async function printServiceHealth(print: (line: string) => void, options:
     const { siteFlags: flags } = options;
     const overruled = flags ? findOverruled(flags.own, { ...flags, records: await remote.ask(readSites) }) : [];
     if (overruled.length > 0) {
-      print(`the ring's settings overrule ${overruled.join(", ")}: change them with sudo ring domain add or set`);
+      print(
+        `the server ignores ${
+          overruled.join(", ")
+        }, because a later command has changed that: use ring domain add or set`,
+      );
     }
     const lacked = options.hasJoined
       ? describeOthersFlags(health, status.id, {
         isHidden: isHidden(status.address),
-        stored: (await remote.ask(readSites)).settings.get(settingsFileOf("")),
+        stored: (await remote.ask(readSites)).settings.get(""),
       })
       : [];
     for (const line of [...lacked, ...verdictLines(health)]) print(line);

@@ -1,11 +1,11 @@
 /**
- * The sites of a ring. Each host name and each folder has a file of its own, so that commands on two sides of a
+ * The sites of a ring. Each host name and each setting has a file of its own, so that commands on two sides of a
  * partition do not replace each other.
  *
- *     names/shop.example    its folder, or the name that it redirects to
- *     folders/%2Fshop%2F    the settings of that site
- *     authority             the certificate authority, to whose terms the owner has agreed
- *     page-port             the port of the web UI over HTTPS, which share links have
+ *     names/shop.example        its folder, or the name that it redirects to
+ *     folders/%2Fshop%2F/spa    one setting of that site
+ *     authority                 the certificate authority, to whose terms the owner has agreed
+ *     page-port                 the port of the web UI over HTTPS, which share links have
  *
  * A removed name keeps its file: `ring gc` would drop a tombstone, and an old flag would then bring the name back.
  * `privacy.ts` has the marks that keep the sites apart.
@@ -58,16 +58,18 @@ export const siteFiles = {
   pagePort: `${internalNames.sites}page-port`,
 } as const;
 
-/** The file with the settings of a folder. The site folder is named by an empty one. */
-export function settingsFileOf(folder: string): string {
-  return siteFiles.folders + encodeURIComponent(`/${folder}`);
+/** The files that store these settings of a folder, with their contents. An empty folder means the site folder. */
+export function filesOfSettings(folder: string, settings: SiteSettings): { file: string; fields: SiteSettings }[] {
+  return Object.entries(settings).map(([key, value]) => (
+    { file: `${siteFiles.folders}${encodeURIComponent(`/${folder}`)}/${key}`, fields: { [key]: value } }
+  ));
 }
 
 /** All of these files. */
 export interface SiteRecords {
   /** `undefined` for a name whose file cannot be read. */
   readonly names: ReadonlyMap<string, NameRecord | undefined>;
-  /** By the names of their files. */
+  /** By folder; empty for the site folder. */
   readonly settings: ReadonlyMap<string, SiteSettings>;
   readonly authority: SiteAuthority | undefined;
   readonly pagePort: number | undefined;
@@ -78,11 +80,17 @@ export function decodeSites(texts: ReadonlyMap<string, string>): SiteRecords {
   const decode = <Value>(file: string, read: Reader<Value>) =>
     ignoring([SyntaxError, ProtocolError], () => read(JSON.parse(texts.get(file) ?? ""), file));
   const filesIn = (folder: string) => [...texts.keys()].filter((file) => file.startsWith(folder));
+  const settings = new Map<string, SiteSettings>();
+  for (const file of filesIn(siteFiles.folders)) {
+    const encoded = file.slice(siteFiles.folders.length, file.lastIndexOf("/"));
+    const folder = ignoring([URIError], () => decodeURIComponent(encoded).slice(1));
+    if (folder !== undefined) settings.set(folder, { ...settings.get(folder), ...decode(file, readSettings) });
+  }
   return {
     names: new Map(
       filesIn(siteFiles.names).map((file) => [file.slice(siteFiles.names.length), decode(file, readName)]),
     ),
-    settings: new Map(filesIn(siteFiles.folders).map((file) => [file, decode(file, readSettings) ?? {}])),
+    settings,
     authority: decode(siteFiles.authority, readAuthority),
     pagePort: decode(siteFiles.pagePort, objectOf({ port: readCount }))?.port,
   };

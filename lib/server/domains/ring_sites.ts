@@ -30,7 +30,7 @@ import type { Job } from "../jobs.ts";
 import type { ServerOptions } from "../options.ts";
 import type { ServerNames } from "../peers/server_names.ts";
 import { RingDomains } from "./ring_domains.ts";
-import { planCommands, planCopies, type SiteFlags, siteFlagsOf, type SiteWrite, textAfter } from "./site_flags.ts";
+import { planCommands, planCopies, type SiteFlags, siteFlagsOf, type SiteWrite } from "./site_flags.ts";
 
 interface RingSitesOptions {
   readonly self: MemberId;
@@ -233,6 +233,8 @@ export class RingSites implements Job, SiteSource {
 
   async #write(writes: readonly SiteWrite[]): Promise<void> {
     const files = new InternalFiles(this.#backend);
-    for (const write of writes) await files.change(write.file, (text) => textAfter(write, text));
+    for (const { file, fields, isCopy } of writes) {
+      await files.change(file, (text) => (isCopy && text) || JSON.stringify(fields));
+    }
   }
 }

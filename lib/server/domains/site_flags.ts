@@ -12,14 +12,13 @@ import { isIP } from "node:net";
 import { asName, listOf, objectOf, optional, readCount, readTrue, textUpTo } from "../../protocol/field.ts";
 import { domainsMax } from "../../protocol/health.ts";
 import {
+  filesOfSettings,
   isRemoved,
   readAuthority,
   readSettings,
-  settingsFileOf,
   siteFiles,
   type SiteRecords,
 } from "../../protocol/internal_files/sites.ts";
-import { parseFields } from "../../protocol/wire/frame.ts";
 import type { MemberId } from "../../ring/membership/member.ts";
 import type { ServerOptions } from "../options.ts";
 
@@ -41,12 +40,11 @@ export const readSiteFlags = objectOf({ domains: readDomains, settings: readSett
   isOlder: readTrue,
 });
 
-/** A write of one record. `isCopy` keeps what the file has; `merges` keeps the other fields of the file. */
+/** A write of one record. With `isCopy`, a record that exists stays. */
 export interface SiteWrite {
   readonly file: string;
   readonly fields: object;
   readonly isCopy?: true;
-  readonly merges?: true;
 }
 
 /** The flags in the options of a server. `last` are those of its last start with this release. */
@@ -98,9 +96,7 @@ export function planCommands(
     // The first `--domain` of a server names Let's Encrypt by default, which must not replace the ring's authority.
     ...last.authority && hasChanged("authority") ? [{ file: siteFiles.authority, fields: own.authority ?? {} }] : [],
     ...hasChanged("ringHttpPort") ? [{ file: siteFiles.pagePort, fields: { port: own.ringHttpPort } }] : [],
-    ...settings.length === 0 ? [] : settingsFilesOf(own, site).map((file): SiteWrite => (
-      { file, fields: Object.fromEntries(settings), merges: true }
-    )),
+    ...foldersOf(own, site).flatMap((folder) => filesOfSettings(folder, Object.fromEntries(settings))),
     ...named.map(({ name, folder }) => ({ file: siteFiles.names + name, fields: { folder } })),
   ];
 }
@@ -114,7 +110,7 @@ export function findOverruled(
     const record = records.names.get(name);
     return record !== undefined && isRemoved(record) && last.domains.some((one) => one.name === name);
   });
-  const stored = records.settings.get(settingsFileOf("")) ?? {};
+  const stored = records.settings.get("") ?? {};
   const settings = (["spa", "cleanUrls", "cacheControl"] as const).filter((key) => {
     const value = own.settings[key];
     return value !== undefined && value === last.settings[key] && value !== (stored[key] ?? value);
@@ -141,9 +137,9 @@ export function planCopies(
   const agreed = Object.entries(own.settings).filter(([key, value]) =>
     older.every(({ settings }) => Reflect.get(settings, key) === value)
   );
-  const settings = settingsFilesOf(own, site).flatMap((file) => {
-    const lacking = agreed.filter(([key]) => !Object.hasOwn(records.settings.get(file) ?? {}, key));
-    return lacking.length === 0 ? [] : { file, fields: Object.fromEntries(lacking), merges: true } as const;
+  const settings = foldersOf(own, site).flatMap((folder) => {
+    const lacking = agreed.filter(([key]) => !Object.hasOwn(records.settings.get(folder) ?? {}, key));
+    return filesOfSettings(folder, Object.fromEntries(lacking));
   });
   const hasOneAuthority = older.every(({ authority }) =>
     !authority || authority.directory === own.authority?.directory
@@ -159,14 +155,7 @@ export function planCopies(
   ].map((write) => ({ ...write, isCopy: true }));
 }
 
-/** The new text of a file. */
-export function textAfter({ fields, isCopy, merges }: SiteWrite, text: string | undefined): string {
-  if (!merges) return (isCopy && text) || JSON.stringify(fields);
-  const stored = parseFields(text);
-  return JSON.stringify(isCopy ? { ...fields, ...stored } : { ...stored, ...fields });
-}
-
 /** The flags of a server count for the site folder, and for the folders of its own `--domain`. */
-function settingsFilesOf({ domains }: SiteFlags, site: string | undefined): readonly string[] {
-  return [...new Set(["", ...domains.map(({ folder }) => folder === site ? "" : folder)])].map(settingsFileOf);
+function foldersOf({ domains }: SiteFlags, site: string | undefined): readonly string[] {
+  return [...new Set(["", ...domains.map(({ folder }) => folder === site ? "" : folder)])];
 }

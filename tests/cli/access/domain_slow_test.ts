@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { RingError } from "../../../lib/client/ring_error.ts";
 import { markNameOf } from "../../../lib/protocol/internal_files/privacy.ts";
-import { settingsFileOf, siteFiles } from "../../../lib/protocol/internal_files/sites.ts";
+import { siteFiles } from "../../../lib/protocol/internal_files/sites.ts";
 import { putText, readText } from "../../../lib/sync/ring_files.ts";
 import { passwordRule, testHosting, untilEqual } from "../../server/domains/hosting.ts";
 import { testWithoutSite } from "../owner.ts";
@@ -89,7 +89,7 @@ testHosting("a key can neither read nor change the records and the marks of site
   const names = [
     `${siteFiles.names}shop.test`,
     `${siteFiles.names}new.test`,
-    settingsFileOf("shop/"),
+    `${siteFiles.folders}%2Fshop%2F/spa`,
     siteFiles.authority,
     siteFiles.pagePort,
   ];
@@ -239,7 +239,12 @@ testHosting("a damaged record stops no start, shows no wrong site, and is replac
   await hosting.addTwoSites();
   for (const text of ["", "null", '{"folder":7}', "\0{"]) {
     await hosting.owner.context().ask(async (client) => {
-      const names = [`${siteFiles.names}shop.test`, settingsFileOf("shop/"), siteFiles.authority, siteFiles.pagePort];
+      const names = [
+        `${siteFiles.names}shop.test`,
+        `${siteFiles.folders}%2Fshop%2F/spa`,
+        siteFiles.authority,
+        siteFiles.pagePort,
+      ];
       for (const name of names) await putText(client, name, { text });
     });
     await hosting.assertAnswers({ "club.test/": "club", "shop.test/": 421 });

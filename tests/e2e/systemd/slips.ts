@@ -50,6 +50,6 @@ export async function keepDomains(machine: DebianMachine): Promise<void> {
   await machine.type(bothNames);
 
   await machine.type(`${install} --no-domain && ${bothNames}`);
-  await machine.until("sudo ring domain | grep 'does not serve it, as it has had --no-domain'");
+  await machine.until("sudo ring domain | grep 'because it was started with --no-domain'");
   await machine.type("! ss -ltn | grep ':443 '");
 }

@@ -44,10 +44,13 @@ testHosting("the commands on both sides of a partition count", async (hosting) =
   await hosting.deploy("blog/", { "index.html": "blog" });
   await hosting.stop("a");
   await hosting.start("b");
-  for (const line of ["add store.test --folder shop/", "remove shop.test"]) await hosting.ring(`domain ${line}`);
+  for (const line of ["add store.test --folder shop/", "remove shop.test", "set club.test --cache-control no-store"]) {
+    await hosting.ring(`domain ${line}`);
+  }
   await hosting.start("a");
   const answers = { "blog.test/": "blog", "club.test/missing": "club", "store.test/": "shop", "shop.test/": 421 };
   await hosting.until(answers, ["a", "b"]);
+  assertMatch(await hosting.ring("domain"), /^club\.test +www\/ +--spa +--cache-control "no-store"$/m);
 });
 
 testHosting("a port that is taken is a problem, and opens without a restart when it is free", async (hosting) => {
@@ -72,7 +75,7 @@ testHosting("a name that no server serves is a problem, and the command says why
   await hosting.start("b", { isHidden: true });
   await hosting.deploy("www/", { "index.html": "club" });
   const output = await hosting.ring(`domain add club.test ${hosting.agreed}`, 1);
-  for (const text of ["a does not serve it, as it has had --no-domain", "b does not serve it, as it is hidden"]) {
+  for (const text of ["a does not serve it, because it was started", "b does not serve it, as it is hidden"]) {
     assertStringIncludes(output, text);
   }
   await hosting.untilProblems("No server serves club.test");
@@ -89,7 +92,7 @@ testHosting("a joining server gets the sites and the settings of a server with f
   await hosting.start("a", { domains: ["club.test", "203.0.113.7"], web: { ringHttpPort, spa: true, listing: true } });
   await hosting.deploy("www/", { "index.html": "club", "files/a.txt": "a" });
   await untilRecords(hosting, { "names/club.test": { folder: "" }, "page-port": { port: ringHttpPort } });
-  assertEquals(Object.keys(await hosting.records()), ["authority", "folders/%2F", "names/club.test", "page-port"]);
+  assertEquals(Object.keys(await hosting.records()), ["authority", "folders/%2F/spa", "names/club.test", "page-port"]);
   await hosting.start("b");
   await hosting.until({ "club.test/missing": "club", "club.test/files/": "club" }, ["b"]);
 });
@@ -125,7 +128,7 @@ testHosting("old flags undo no command, also after ring gc, but a changed flag i
   await hosting.start("a");
   await hosting.deploy("www/", { "index.html": "club" });
   await hosting.start("b", flags);
-  await untilRecords(hosting, { "names/shop.test": { folder: "shop/" }, "folders/%2F": { spa: true } });
+  await untilRecords(hosting, { "names/shop.test": { folder: "shop/" }, "folders/%2F/spa": { spa: true } });
   for (const line of ["domain remove shop.test", "domain set club.test --no-spa", "gc"]) await hosting.ring(line);
   // Each new name shows that the server has planned its writes.
   for (const name of ["b", "c"]) {
@@ -134,9 +137,17 @@ testHosting("old flags undo no command, also after ring gc, but a changed flag i
     await hosting.until({ "shop.test/": 421, "club.test/missing": 404, "club.test/": "club" });
   }
   await hosting.start("b", { domains: ["shop.test"], web: { cleanUrls: false } });
-  await untilRecords(hosting, { "names/shop.test": { folder: "" }, "folders/%2F": { spa: false, cleanUrls: false } });
+  await untilRecords(hosting, {
+    "names/shop.test": { folder: "" },
+    "folders/%2F/spa": { spa: false },
+    "folders/%2F/cleanUrls": { cleanUrls: false },
+  });
   await hosting.start("b", { endedFlags: ["no-clean-urls"] });
-  await untilRecords(hosting, { "names/b.test": { folder: "" }, "folders/%2F": { spa: false, cleanUrls: true } });
+  await untilRecords(hosting, {
+    "names/b.test": { folder: "" },
+    "folders/%2F/spa": { spa: false },
+    "folders/%2F/cleanUrls": { cleanUrls: true },
+  });
 });
 
 testHosting("no flag publishes a folder, and an empty server copies no flag", async (hosting) => {

@@ -1,7 +1,7 @@
 /** Which records the flags of a server write. */
 import { assertEquals } from "@std/assert";
 import { internalNames } from "../../../lib/protocol/internal_files/names.ts";
-import { decodeSites, settingsFileOf, siteFiles } from "../../../lib/protocol/internal_files/sites.ts";
+import { decodeSites, siteFiles } from "../../../lib/protocol/internal_files/sites.ts";
 import {
   findOverruled,
   planCommands,
@@ -9,7 +9,6 @@ import {
   type SiteFlags,
   siteFlagsOf,
   type SiteWrite,
-  textAfter,
 } from "../../../lib/server/domains/site_flags.ts";
 import type { ServerOptions } from "../../../lib/server/options.ts";
 
@@ -59,7 +58,10 @@ for (const [name, options, last, expected] of starts) {
 
 Deno.test("a record overrules only the flags that are unchanged, and differ from it", () => {
   const records = decodeSites(
-    new Map([[siteFiles.names + shop.name, "{}"], [settingsFileOf(""), '{"spa":true,"cacheControl":"no-store"}']]),
+    new Map([[siteFiles.names + shop.name, "{}"], [`${siteFiles.folders}%2F/spa`, '{"spa":true}'], [
+      `${siteFiles.folders}%2F/cacheControl`,
+      '{"cacheControl":"no-store"}',
+    ]]),
   );
   const own = { ...withShop, settings: { spa: false, cleanUrls: false, cacheControl: "no-store" } };
   assertEquals(findOverruled(own, { last: own, records }), ["--domain shop.test", "--spa"]);
@@ -81,13 +83,13 @@ const commands: readonly (readonly [string, last: SiteFlags, own: SiteFlags, Rec
     "a changed setting, for each site of the server",
     { ...withShop, settings: { spa: true, cleanUrls: false } },
     { ...withShop, settings: { spa: false, cleanUrls: false } },
-    { "folders/%2F": { spa: false }, "folders/%2Fshop%2F": { spa: false } },
+    { "folders/%2F/spa": { spa: false }, "folders/%2Fshop%2F/spa": { spa: false } },
   ],
   [
     "one setting for the site folder, also by its name",
     { ...withClub, domains: [{ ...club, folder: "www/" }] },
     { ...withClub, domains: [{ ...club, folder: "www/" }], settings: { spa: true } },
-    { "folders/%2F": { spa: true } },
+    { "folders/%2F/spa": { spa: true } },
   ],
 ];
 
@@ -129,9 +131,9 @@ const copies: readonly (readonly [string, own: SiteFlags, other: SiteFlags, stor
     { "names/club.test": { folder: "" } },
   ],
   ["no authority of an IP address", { ...none, authority }, none, {}, {}],
-  ["a setting that all older servers have", older(withSpa), older(withSpa), {}, { "folders/%2F": { spa: true } }],
+  ["a setting that all older servers have", older(withSpa), older(withSpa), {}, { "folders/%2F/spa": { spa: true } }],
   ["no setting that an older server lacks", older(withSpa), older(none), {}, {}],
-  ["no setting that the ring has", withSpa, none, { "folders/%2F": { spa: false } }, {}],
+  ["no setting that the ring has", withSpa, none, { "folders/%2F/spa": { spa: false } }, {}],
 ];
 
 for (const [name, own, other, stored, expected] of copies) {
@@ -142,19 +144,3 @@ for (const [name, own, other, stored, expected] of copies) {
     assertEquals([recordsIn(writes), writes.every(({ isCopy }) => isCopy)], [expected, true]);
   });
 }
-
-Deno.test("a copy keeps what was written meanwhile, and a setting keeps the others", () => {
-  const [write, stored] = [{ file: "", fields: { a: 1, b: 1 } }, '{"b":2,"c":2}'];
-  const cases = [
-    [{}, stored, { a: 1, b: 1 }],
-    [{ isCopy: true }, stored, { b: 2, c: 2 }],
-    [{ isCopy: true }, "{}", {}],
-    [{ isCopy: true }, undefined, { a: 1, b: 1 }],
-    [{ merges: true }, stored, { a: 1, b: 1, c: 2 }],
-    [{ merges: true, isCopy: true }, stored, { a: 1, b: 2, c: 2 }],
-    [{ merges: true }, "damaged", { a: 1, b: 1 }],
-  ] as const;
-  for (const [kind, text, expected] of cases) {
-    assertEquals(JSON.parse(textAfter({ ...write, ...kind }, text)), expected, `${JSON.stringify(kind)} ${text}`);
-  }
-});
